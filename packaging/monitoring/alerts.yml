@@ -132,7 +132,9 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has never served a backup."
       - alert: HoldfastNodeBehind
-        expr: holdfast_raft_caught_up == 0 and holdfast_raft_has_majority == 1
+        expr: >
+          holdfast_raft_caught_up == 0 and holdfast_raft_has_majority == 1
+          unless holdfast_cold_halted == 1 unless holdfast_cooling_stalled == 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -178,7 +180,7 @@ groups:
         expr: >
           (holdfast_memory_used_bytes - holdfast_memory_evictable_bytes) / (holdfast_memory_max_bytes > 0) >= 0.9
           unless holdfast_data_tiering == 1
-          or holdfast_pinned_bytes / (holdfast_pinned_max_bytes > 0) >= 0.9
+          or holdfast_pinned_bytes / (holdfast_pinned_max_bytes > 0) >= 0.9 unless holdfast_cooling_fails == 1
           or process_resident_memory_bytes / (holdfast_memory_machine_bytes > 0) >= 0.9
         for: 2m
         labels: {severity: warning}
@@ -192,6 +194,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The data of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} takes {{ $value | humanizePercentage }} of the room on the smallest disk."
+      - alert: HoldfastNodeWithoutRoom
+        expr: holdfast_tiered_data_bytes > (holdfast_tiered_room_bytes > 0) or holdfast_cooling_fails == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has no room for the data, or takes no values. Run `holdfast doctor`."
+      - alert: HoldfastColdDamage
+        expr: holdfast_cold_damaged_keys > 0 or holdfast_cold_halted == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} can't read the cold values of {{ printf "%.0f" $value }} keys. It needs another node
+            that has them, or a backup. Run `holdfast doctor`.
       - alert: HoldfastWorkingSetTooLarge
         expr: >
           clamp_max(rate(holdfast_cold_reads_total[5m]) / rate(holdfast_value_lookups_total[5m]), 1) >= 0.333
@@ -237,7 +253,7 @@ groups:
       - alert: HoldfastNeedsDoctor
         expr: >
           max by (job, namespace, shard, check)
-          (holdfast_problems{check=~"lost_writes|jobs_waiting|lease_lost|old_shard|index_memory|index_backlog|broken_link|snapshot_failed|clients|open_port|address|settings|builds"}) > 0
+          (holdfast_problems{check=~"lost_writes|jobs_waiting|lease_lost|old_shard|index_memory|index_backlog|broken_link|snapshot_failed|clients|open_port|address|settings|builds|no_room|large_collections"}) > 0
           or max by (job, namespace, check)
           (holdfast_problems{check=~"catalog_behind|shard_clock|move_stuck|shard_not_added|shared_machine|uneven"}) > 0
         for: 30m

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "health/lost_writes.hpp"
+#include "health/rooms.hpp"
 #include "health/service_checks.hpp"
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
@@ -221,6 +222,8 @@ class Examination {
               "Node {} runs, but is cut off from the majority, so it serves no clients.{}{}",
               id.value(), link_failures(id, {}), link_failures({}, id)),
           "Check the network between it and the others, its settings, and its log.");
+    } else if (has_stopped_applying(facts) || !why_stays_learner(view_, id).empty()) {
+      return;  // check_tiering() names the cause, and waiting would not help
     } else if (!facts.disk.read_refusal.empty()) {
       add("behind", kWarning, id,
           fmt::format("Node {} refuses reads: {}.", id.value(), facts.disk.read_refusal),
@@ -290,12 +293,12 @@ class Examination {
           fmt::format("The disk of node {} is full. The node refuses writes with MISCONF.",
                       id.value()),
           "Free space, enlarge the disk" + or_delete_keys(facts) +
-              ". The node continues without a restart.");
+              ". The node continues without a restart." + set_aside_advice(space));
     } else if (space.size_bytes != 0 && is_low) {
       add("disk_low", kWarning, id,
           fmt::format("The disk of node {} is nearly full: {} of {} are free.", id.value(),
                       size_text(space.free_bytes), size_text(space.size_bytes)),
-          "Free space or enlarge the disk, before the node has to refuse writes.");
+          "Free space or enlarge the disk, before the node has to refuse writes." + set_aside_advice(space));
     }
     if (space.sync_us < kSlowSyncUs && space.syncing_ms < kHangingSyncMs) return;
     add("disk_slow", kWarning, id,
@@ -315,13 +318,13 @@ class Examination {
   }
 
   // With data tiering, it is normal that values in use fill the memory. So only the data that can't
-  // be cold counts.
+  // be cold counts. If cooling fails, the disk is the cause, and check_tiering() reports that.
   void memory(NodeId id, const Facts& facts) {
     const MemoryFacts& used = facts.memory;
     const TieringFacts& tiering = facts.tiering;
     const std::uint64_t lasting = tiering.is_on ? tiering.pinned_bytes : used.lasting_bytes();
     const std::uint64_t limit = tiering.is_on ? tiering.pinned_bytes_max : used.max_bytes;
-    if (is_near(lasting, limit)) {
+    if (is_near(lasting, limit) && tiering.cooling_failure.empty()) {
       const bool is_full = lasting >= limit;
       const std::string usage =
           tiering.is_on
@@ -501,8 +504,7 @@ int beyond_majority(const View& view, const std::function<bool(const Member&)>& 
 int spare_voters(const View& view) {
   const auto is_fit = [](const Member& member) {
     return has_room(member) &&
-           (!member.facts || (member.facts->raft.has_majority && member.facts->raft.is_caught_up &&
-                              !member.facts->indexes.is_rebuilding));
+           (!member.facts || (member.facts->raft.has_majority && member.facts->raft.is_caught_up && !has_stopped_applying(*member.facts) && !member.facts->indexes.is_rebuilding));
   };
   return serves(view) ? std::max(beyond_majority(view, is_fit), 0) : 0;
 }

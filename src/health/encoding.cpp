@@ -142,13 +142,14 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
 }
 
 std::string encode(const ShardHealth& shard) {
-  return bytes_of(shard);
+  return bytes_of(shard, shard.tiering_obstacle);
 }
 
 std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
   Reader in(bytes);
   ShardHealth shard;
   FieldReader{in}.read(shard);
+  if (!in.at_end()) FieldReader{in}.read(shard.tiering_obstacle);
   return in.ok() ? std::optional(std::move(shard)) : std::nullopt;
 }
 

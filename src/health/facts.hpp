@@ -63,6 +63,9 @@ struct DiskFacts {
   std::string read_refusal = {};
   std::string write_refusal = {};
   bool refuses_deletes = false;
+  // The names and the size of the folders damaged-N, to which the node has moved old data.
+  std::string set_aside = {};
+  std::uint64_t set_aside_bytes = 0;
 };
 
 // A limit of zero means that there is none, or that it is not known.
@@ -100,6 +103,19 @@ struct ColdReadFacts {
   std::uint64_t busy_minutes = 0;
 };
 
+// How much data a node's disk can hold with data tiering; see kv::MemberRoom. Zero means unknown.
+struct RoomFacts {
+  std::uint64_t disk_bytes = 0;
+  std::uint64_t shared_disk_bytes = 0;  // beside the other files on that disk
+};
+
+// The room that the data would need if tiering were turned on.
+struct TieringNeeds {
+  std::uint64_t memory_bytes = 0;  // for the data that can't be cold
+  std::uint64_t disk_bytes = 0;
+  bool has_policy = false;  // maxmemory-policy evicts keys before the room is used up
+};
+
 // See replica::TieringStatus. A limit of zero means that there is none.
 struct TieringFacts {
   bool is_on = false;
@@ -110,9 +126,20 @@ struct TieringFacts {
   std::uint64_t data_bytes = 0;
   std::uint64_t data_bytes_max = 0;
   ColdReadFacts reads = {};
-  // An estimate of the memory that tiering would free. It is made only while tiering is off and the
-  // memory is nearly full.
+  // The memory that tiering would free, and the needs, are reported only while tiering is off.
   std::uint64_t coolable_bytes = 0;
+  TieringNeeds needs = {};
+  RoomFacts room = {};
+  // The voter whose disk sets `data_bytes_max`, and whether other files have lowered that limit.
+  NodeId limiting_node = {};
+  bool is_limit_shared = false;
+  // Only the leader reports the learners that are too small. It maps their ids to the reasons.
+  std::map<std::string, std::string> unfit_learners = {};
+  std::uint64_t large_collection_bytes = 0;  // see kv::ColdTotals::large_collection_memory
+  std::uint64_t damaged_keys = 0;
+  std::uint64_t halted_at = 0;
+  std::string cooling_failure = {};
+  bool is_stalled = false;
 };
 
 // These are sums over all declared caches.
@@ -477,6 +504,21 @@ void for_each_field(Is<Facts> auto& facts, const auto& visit) {
   visit("pops_waiting", facts.waiting_pops.elements);
   visit("pops_waiting_for", facts.waiting_pops.nodes);
   visit("figures", facts.figures);
+  visit("set_aside", facts.disk.set_aside);
+  visit("set_aside_bytes", facts.disk.set_aside_bytes);
+  visit("tiering_needs_memory_bytes", facts.tiering.needs.memory_bytes);
+  visit("tiering_needs_disk_bytes", facts.tiering.needs.disk_bytes);
+  visit("has_eviction_policy", facts.tiering.needs.has_policy);
+  visit("disk_room_bytes", facts.tiering.room.disk_bytes);
+  visit("shared_disk_room_bytes", facts.tiering.room.shared_disk_bytes);
+  visit("limiting_node", facts.tiering.limiting_node);
+  visit("limit_is_shared", facts.tiering.is_limit_shared);
+  visit("unfit_learners", facts.tiering.unfit_learners);
+  visit("large_collection_bytes", facts.tiering.large_collection_bytes);
+  visit("cold_damaged_keys", facts.tiering.damaged_keys);
+  visit("cold_halted_at", facts.tiering.halted_at);
+  visit("cooling_failure", facts.tiering.cooling_failure);
+  visit("cooling_stalled", facts.tiering.is_stalled);
 }
 
 struct Member {

@@ -40,12 +40,26 @@ Condition rebuilding_condition(const Facts& facts) {
   return {"indexes", "this node " + rebuilding_text(facts.indexes), true};
 }
 
+// A halted node without peers goes on answering reads of its other keys.
+Condition caught_up_condition(const View& view, const Facts& facts) {
+  const TieringFacts& tiering = facts.tiering;
+  if (facts.raft.is_caught_up) return {"caught_up", ""};
+  if (tiering.halted_at != 0) {
+    return {"caught_up",
+            fmt::format("it has halted at log entry {}, which needs a damaged cold value", tiering.halted_at),
+            view.members.size() == 1};
+  }
+  if (tiering.is_stalled)
+    return {"caught_up", "it applies no log entries, because it can't move values to its disk"};
+  return {"caught_up", behind_text(facts.raft)};
+}
+
 std::vector<Condition> conditions_of(const View& view, const Facts& facts) {
   const char* no_majority = view.cluster == 0 ? "this node belongs to no cluster yet"
                                               : "this node can't reach a majority with a leader";
   std::vector<Condition> all{{"running", standstill_of(facts)},
                              {"majority", facts.raft.has_majority ? "" : no_majority},
-                             {"caught_up", facts.raft.is_caught_up ? "" : behind_text(facts.raft)},
+                             caught_up_condition(view, facts),
                              {"disk", trouble_of(facts.disk), true}};
   // Programs may compare a ready node's response with a fixed text. To keep that text unchanged,
   // the remaining conditions are listed only if they fail.

@@ -62,6 +62,8 @@ struct ShardHealth {
   // These two are totals over all databases.
   std::uint64_t keys = 0;
   std::uint64_t data_bytes = 0;
+  // The shard's own obstacle_to_tiering(). A node of 0.7.0 does not send this field.
+  std::string tiering_obstacle = {};
 };
 
 std::string encode(const ShardHealth& shard);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "health/rooms.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -37,20 +38,78 @@ void check_cold_reads(NodeId node, const ColdReadFacts& reads, std::vector<Probl
                    "operations per second. With more memory, fewer reads need the disk."});
 }
 
-// The data and its limit are replicated, so one member's facts hold for the whole cluster.
-void check_disk_room(const Facts& facts, std::vector<Problem>& found) {
+// A learner has the data too, so only the one member of a cluster has nobody to ask.
+void check_damage(NodeId node, const TieringFacts& tiering, bool is_alone,
+                  std::vector<Problem>& found) {
+  if (tiering.damaged_keys == 0 && tiering.halted_at == 0) return;
+  const std::uint64_t keys = std::max<std::uint64_t>(tiering.damaged_keys, 1);
+  std::string text = fmt::format(
+      "Node {} has damaged cold values: it can't read {} {}. Requests for them get TRYAGAIN there.",
+      node.value(), keys, keys == 1 ? "key" : "keys");
+  if (tiering.halted_at != 0)
+    text += fmt::format(" It has halted at log entry {}, which needs one.", tiering.halted_at);
+  const char* remedy =
+      "The node fetches them from the other members, so start any that are down. If the number "
+      "does not fall, no member has them.";
+  if (is_alone && tiering.halted_at != 0) {
+    remedy =
+        "No other node has them. Restore a backup, or stop the node, save the other keys with "
+        "`holdfast backup FILE --data DIR --skip-damaged`, and restore that file.";
+  } else if (is_alone) {
+    remedy =
+        "No other node has them, and new backups fail. Restore a backup, or overwrite or delete "
+        "these keys. With the node stopped, `holdfast backup FILE --data DIR --skip-damaged` names "
+        "them, and saves the others.";
+  }
+  found.push_back({"cold_damage", Problem::Severity::kCritical, node, std::move(text),
+                   fmt::format("{} Check the node's disk. See \"Damaged cold values\" in "
+                               "docs/failures.md.",
+                               remedy)});
+}
+
+// While cooling fails, `pinned_bytes` includes the values that wait for it.
+void check_cooling(NodeId node, const Facts& facts, std::vector<Problem>& found) {
   const TieringFacts& tiering = facts.tiering;
-  const std::uint64_t lasting =
-      tiering.data_bytes - std::min(tiering.data_bytes, facts.memory.evictable_bytes);
-  if (!is_near(lasting, tiering.data_bytes_max)) return;
-  const bool is_full = lasting >= tiering.data_bytes_max;
+  if (tiering.cooling_failure.empty()) return;
+  const bool is_full =
+      tiering.pinned_bytes_max != 0 && tiering.pinned_bytes >= tiering.pinned_bytes_max;
+  const char* effect = "Its clients' writes get OOM when its memory is full.";
+  if (is_full) effect = "Its memory is full, so its clients' writes get OOM.";
+  if (tiering.is_stalled) effect = "Its memory is full, so it applies no log entries.";
   found.push_back(
-      {"disk_room", is_full ? Problem::Severity::kCritical : Problem::Severity::kWarning, NodeId(),
-       fmt::format("The data takes {}, and the smallest disk has room for {}. {}",
-                   size_text(tiering.data_bytes), size_text(tiering.data_bytes_max),
-                   is_full ? "Writes get OOM." : "Writes will soon get OOM."),
-       "Enlarge the smallest disk, delete keys, or add shards. The disk of a member that is down "
-       "counts too."});
+      {"cooling",
+       is_full || tiering.is_stalled ? Problem::Severity::kCritical : Problem::Severity::kWarning,
+       node,
+       fmt::format("Node {} can't move values to its disk: {}. {}", node.value(),
+                   tiering.cooling_failure, effect),
+       "Free space on that disk, or mend the cause. The node then goes on by itself." +
+           set_aside_advice(facts.disk)});
+}
+
+// Collections that take less than a tenth of the limit can't fill the memory before the check
+// `memory` has warned. All members have the same collections, so the smallest memory decides.
+void check_large_collections(const View& view, std::vector<Problem>& found) {
+  const Member* smallest = nullptr;
+  for (const Member& member : view.reporting()) {
+    const TieringFacts& tiering = member.facts->tiering;
+    const std::uint64_t limit = tiering.pinned_bytes_max;
+    if (!tiering.cooling_failure.empty() || tiering.large_collection_bytes <= limit / 10 ||
+        !is_near(tiering.pinned_bytes + tiering.large_collection_bytes, limit))
+      continue;
+    if (smallest == nullptr || limit < smallest->facts->tiering.pinned_bytes_max)
+      smallest = &member;
+  }
+  if (smallest == nullptr) return;
+  const TieringFacts& tiering = smallest->facts->tiering;
+  const std::uint64_t left =
+      tiering.pinned_bytes_max - std::min(tiering.pinned_bytes, tiering.pinned_bytes_max);
+  found.push_back(Problem::warning(
+      "large_collections",
+      fmt::format("Collections that take {} are close to 1 MiB each, above which they can't be "
+                  "cold. If they grow, they fill the memory of node {}, which has room for {}.",
+                  size_text(tiering.large_collection_bytes), smallest->id.value(), size_text(left)),
+      "Trim these collections, split them into several keys, or give all nodes more memory. "
+      "The status page shows the largest keys."));
 }
 
 }  // namespace
@@ -91,15 +150,16 @@ ColdReadFacts ColdReadMeter::facts() const {
   return facts;
 }
 
+// Values can still be cold, and damaged, after tiering was turned off.
 void check_tiering(const View& view, std::vector<Problem>& found) {
-  const Facts* newest = nullptr;
-  for (const Member& member : view.members) {
-    const Facts* facts = member.current();
-    if (facts == nullptr || !facts->tiering.is_on) continue;
-    check_cold_reads(member.id, facts->tiering.reads, found);
-    if (newest == nullptr || facts->raft.applied_index > newest->raft.applied_index) newest = facts;
+  for (const Member& member : view.reporting()) {
+    const TieringFacts& tiering = member.facts->tiering;
+    check_damage(member.id, tiering, view.members.size() == 1, found);
+    check_cooling(member.id, *member.facts, found);
+    if (tiering.is_on) check_cold_reads(member.id, tiering.reads, found);
   }
-  if (newest != nullptr) check_disk_room(*newest, found);
+  check_rooms(view, found);
+  check_large_collections(view, found);
 }
 
 std::string tiering_advice(const Facts& facts) {

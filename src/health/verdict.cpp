@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "health/rooms.hpp"
 #include "health/shard_comparison.hpp"
 #include "health/store_checks.hpp"
 #include "health/text.hpp"
@@ -103,6 +104,7 @@ ShardHealth judge_cluster(const View& view) {
 
 ShardHealth judge_from_outside(const ShardFacts& shard) {
   ShardHealth seen{.shard = shard.shard, .serves = shard.is_up};
+  seen.tiering_obstacle = kNoReportOfRooms;
   seen.summary = shard.nodes_up == 0
                      ? "No node answers."
                      : fmt::format("{} of {} voters are up.", shard.nodes_up, shard.nodes);

@@ -11,6 +11,7 @@
 #include "config/setting.hpp"
 #include "frontend/core/login.hpp"
 #include "health/checks.hpp"
+#include "health/rooms.hpp"
 #include "health/text.hpp"
 #include "health/verdict.hpp"
 #include "kv/index/indexer.hpp"
@@ -135,12 +136,18 @@ void HealthCollector::end_turn(Instant now) {
   const replica::Status status = node_.replica.status();
   if (!status.is_loading) node_.activities.not_loading_at = now;
   if (!status.making_snapshot) node_.activities.not_saving_at = now;
+  tiering_.update(now, status.tiering);
   health::Facts facts = own_facts(status, host);
-  tiering_.update(now, node_.replica.machine(), status.tiering, facts.memory);
   memory_.update(facts);
   node_.facts = Payload(health::encode(facts));
-  if (facts.shard == 0) return node_.shard_health.clear();
-  node_.shard_health = health::encode(health::judge_cluster(view_with(std::move(facts))));
+  node_.shard_health.clear();
+  if (facts.shard == 0 && !facts.tiering.is_on) return;
+  const health::View view = view_with(std::move(facts));
+  if (view.own().tiering.is_on) tiering_.log_rooms(view);
+  if (view.own().shard == 0) return;
+  health::ShardHealth shard = health::judge_cluster(view);
+  if (auto obstacle = health::obstacle_to_tiering(view)) shard.tiering_obstacle = std::move(obstacle->text);
+  node_.shard_health = health::encode(shard);
 }
 
 // A snapshot is reported both as an RDB save and as an AOF rewrite, because it serves as both.
@@ -200,8 +207,8 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                       .backups = backups_.facts(),
                       .ports = port_facts(),
                       .link_failures = host.link_failures,
-                      .tiering = tiering_.facts(node_.replica.machine(), status.tiering),
                       .waiting_pops = find_waiting_pops(node_, services_.cluster)};
+  facts.tiering = tiering_.facts(status.tiering, facts.memory);
   facts.set_figures(facts_among(frontend::all_figures(status, statistics)));
   std::ranges::move(advise_for(services_.shared.libraries, node_), std::back_inserter(facts.drift));
   if (node_.raft().is_leader() && node_.replica.is_current())

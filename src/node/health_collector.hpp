@@ -50,7 +50,7 @@ class HealthCollector {
   ScriptWatch scripts_{node_};
   LeaseWatch lease_{node_};
   MemoryWatch memory_{node_};
-  TieringWatch tiering_;
+  TieringWatch tiering_{node_};
   // The last seen ImportState::stepped_ms, and the local time since which the import counts as
   // idle.
   std::pair<std::uint64_t, Instant> import_step_;

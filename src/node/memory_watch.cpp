@@ -14,6 +14,8 @@ void MemoryWatch::update(const health::Facts& facts) {
     is_reported_ = false;
     return;
   }
+  // More memory is no remedy for a disk that takes no values.
+  if (!tiering.cooling_failure.empty()) return;
   // The size of the data is not known before the node has applied its log.
   if (is_reported_ || !facts.raft.is_caught_up) return;
   is_reported_ = true;

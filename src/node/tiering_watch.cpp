@@ -3,16 +3,16 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/prng.hpp"
+#include "health/rooms.hpp"
+#include "kv/state/eviction.hpp"
 #include "kv/store/index_definitions.hpp"
 #include "kv/store/key_scan.hpp"
 
 namespace holdfast::node {
 namespace {
 
-constexpr std::uint64_t kSampledKeysPerStep = 32;
-constexpr std::uint64_t kSampledKeysMin = 128;
-// At this size the sums of the sample are halved, so that the estimate follows changes of the data.
-constexpr std::uint64_t kSampledKeysMax = 4096;
+constexpr std::size_t kSampledKeys = 512;
 
 // Returns null if the chosen key has expired. The choice goes by hash position, so it does not
 // depend on the layout of the tables. REQUIRES: the keyspace has keys.
@@ -24,58 +24,95 @@ const kv::Entry* pick_entry(const kv::Keyspace& keyspace, Prng& prng) {
   return keys.empty() ? nullptr : keyspace.find(keys.front().key);
 }
 
-// Returns the rule that the database would have with tiering.
-kv::ColdRule rule_with_tiering(const kv::StateMachine& machine, std::uint32_t database) {
-  kv::ColdRule rule{.is_on = true};
-  for (const auto& [name, defined] : machine.index_definitions().all()) {
-    if (name.first != database) continue;
-    for (const std::string& prefix : defined.definition->prefixes) rule.indexed_prefixes[prefix];
+// Estimates the share of KeyTables::Totals::tierable_memory that no index keeps in memory.
+// REQUIRES: the keyspace has keys.
+double unindexed_share(const kv::Keyspace& keyspace, const kv::ColdRule& rule) {
+  const kv::ColdRule without_indexes{.is_on = true};
+  Prng prng{1};
+  double tierable = 0;
+  double coolable = 0;
+  for (std::size_t left = std::min(kSampledKeys, 4 * keyspace.size()); left > 0; --left) {
+    const kv::Entry* entry = pick_entry(keyspace, prng);
+    if (entry == nullptr || !without_indexes.covers(*entry)) continue;
+    const auto bytes = static_cast<double>(kv::memory_beyond_stub(*entry));
+    tierable += bytes;
+    if (rule.covers(*entry)) coolable += bytes;
   }
-  return rule;
+  return tierable == 0 ? 0 : coolable / tierable;
+}
+
+// Returns the memory that tiering would save. That is exact for a database without indexes. The
+// other databases count only if `samples` is set, because their estimate takes some time.
+std::uint64_t coolable_memory(const kv::StateMachine& machine, bool samples) {
+  std::uint64_t sum = 0;
+  for (const kv::DatabaseCounts& database : machine.databases()) {
+    const kv::Keyspace& keyspace = machine.keyspace(database.number);
+    const std::uint64_t bytes = keyspace.tables().totals().tierable_memory;
+    if (bytes == 0) continue;
+    const kv::ColdRule rule = kv::ColdRule::with_indexes(machine.index_definitions(), database.number, machine.rules());
+    if (rule.indexed_prefixes.empty()) {
+      sum += bytes;
+    } else if (samples) {
+      sum += static_cast<std::uint64_t>(static_cast<double>(bytes) * unindexed_share(keyspace, rule));
+    }
+  }
+  return sum;
 }
 
 }  // namespace
 
-// Each database gets its share of the picks: the keys of all databases are numbered in a row, and
-// the picks are evenly spaced in that row.
-void TieringWatch::sample_keys(const kv::StateMachine& machine) {
-  const std::uint64_t spacing = machine.key_count() / kSampledKeysPerStep + 1;
-  std::uint64_t next = sample_.prng.below(spacing);
-  for (const kv::DatabaseCounts& database : machine.databases()) {
-    if (next < database.keys) {
-      const kv::ColdRule rule = rule_with_tiering(machine, database.number);
-      for (; next < database.keys; next += spacing, ++sample_.keys) {
-        const kv::Entry* entry = pick_entry(machine.keyspace(database.number), sample_.prng);
-        if (entry != nullptr && rule.covers(*entry))
-          sample_.coolable_bytes += kv::memory_beyond_stub(*entry);
-      }
-    }
-    next -= database.keys;
-  }
-  if (sample_.keys < kSampledKeysMax) return;
-  sample_.keys /= 2;
-  sample_.coolable_bytes /= 2;
-}
-
-void TieringWatch::update(Instant now, const kv::StateMachine& machine,
-                          const replica::TieringStatus& status, const health::MemoryFacts& memory) {
+void TieringWatch::update(Instant now, const replica::TieringStatus& status) {
   reads_.add(now, {.lookups = status.lookups,
                    .reads = status.loads.reads,
                    .read_time = status.loads.read_time});
-  const bool is_nearly_full = health::is_near(memory.lasting_bytes(), memory.max_bytes) ||
-                              health::is_near(memory.resident_bytes, memory.machine_bytes);
-  if (is_nearly_full && !status.is_on) {
-    sample_keys(machine);
+  if (status.is_on && status.room.shared_disk_bytes != 0) {
+    shared_disk_bytes_.add(status.room.shared_disk_bytes);
   } else {
-    sample_ = {};
+    shared_disk_bytes_ = {};
   }
 }
 
-health::TieringFacts TieringWatch::facts(const kv::StateMachine& machine,
-                                         const replica::TieringStatus& status) const {
-  if (status.is_on || sample_.keys < kSampledKeysMin) return {.reads = reads_.facts()};
-  const std::uint64_t estimate = sample_.coolable_bytes / sample_.keys * machine.key_count();
-  return {.reads = reads_.facts(), .coolable_bytes = std::min(estimate, machine.memory())};
+health::TieringFacts TieringWatch::facts(const replica::TieringStatus& status,
+                                         const health::MemoryFacts& memory) const {
+  const kv::StateMachine& machine = node_.replica.machine();
+  health::TieringFacts facts{.reads = reads_.facts(),
+                             .room = {status.room.disk_bytes, status.room.shared_disk_bytes},
+                             .cooling_failure = status.cooling_failure};
+  if (status.is_on) {
+    if (shared_disk_bytes_.value() != 0) facts.room.shared_disk_bytes = shared_disk_bytes_.value();
+    const kv::DiskLimit limit = machine.tiering().limit_of_disks();
+    facts.limiting_node = limit.node;
+    facts.is_limit_shared = limit.is_shared;
+    for (const auto& [learner, reason] : status.unfit_learners) {
+      if (!reason.empty()) facts.unfit_learners[std::to_string(learner.value())] = reason;
+    }
+    return facts;
+  }
+  const std::uint64_t whole = machine.memory() + status.bytes;
+  const std::uint64_t limit = memory.max_bytes != 0 ? memory.max_bytes : memory.machine_bytes;
+  const bool is_half_full = limit != 0 && std::max(whole, memory.used_bytes) > limit / 2;
+  facts.coolable_bytes = std::min(coolable_memory(machine, is_half_full), whole);
+  facts.needs = {.memory_bytes = whole - facts.coolable_bytes,
+                 .disk_bytes = status.data_bytes,
+                 .has_policy = machine.eviction().settings().has_policy()};
+  return facts;
+}
+
+// A voter must have some room to spare before it counts as recovered, so that data at its limit
+// does not fill the log.
+void TieringWatch::log_rooms(const health::View& view) {
+  const std::uint64_t bytes = health::tiered_data_bytes(view);
+  std::erase_if(without_room_, [&](NodeId id) { return view.find(id) == nullptr; });
+  for (const health::Member& member : view.reporting()) {
+    if (member.is_voter() && health::lacks_room(*member.facts, bytes)) {
+      if (!without_room_.insert(member.id).second) continue;
+      const health::Problem problem = health::room_problem(member, bytes);
+      node_.log(LogLevel::kWarning, "{} {}", problem.text, problem.advice);
+    } else if (!health::lacks_room(*member.facts, bytes + bytes / 32) &&
+               without_room_.erase(member.id) > 0) {
+      node_.log(LogLevel::kInfo, "node {} has room for the data again", member.id.value());
+    }
+  }
 }
 
 }  // namespace holdfast::node

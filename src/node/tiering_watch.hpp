@@ -1,34 +1,32 @@
 #pragma once
 
-#include "base/prng.hpp"
+#include <set>
+
+#include "base/running_median.hpp"
 #include "health/tiering.hpp"
-#include "kv/machine/state_machine.hpp"
-#include "replica/core/types.hpp"
+#include "node/core/context.hpp"
 
 namespace holdfast::node {
 
 // Collects the facts about data tiering, also while tiering is off.
 class TieringWatch {
  public:
+  explicit TieringWatch(Context& node) : node_(node) {}
+
   // This is meant to be called about twice a second.
-  void update(Instant now, const kv::StateMachine& machine, const replica::TieringStatus& status,
-              const health::MemoryFacts& memory);
+  void update(Instant now, const replica::TieringStatus& status);
   // Leaves out the fields that are figures; see frontend::tiering_figures().
-  health::TieringFacts facts(const kv::StateMachine& machine,
-                             const replica::TieringStatus& status) const;
+  health::TieringFacts facts(const replica::TieringStatus& status,
+                             const health::MemoryFacts& memory) const;
+  // Logs when a voter loses its room, and when it has it again. Each node does that for all voters,
+  // because a node with a full disk may be unable to log.
+  void log_rooms(const health::View& view);
 
  private:
-  // Random keys, from which the watch estimates how much memory data tiering would free.
-  struct KeySample {
-    Prng prng{1};
-    std::uint64_t keys = 0;
-    std::uint64_t coolable_bytes = 0;  // the sum over these keys
-  };
-  // Adds a few keys to the sample. Their number does not depend on the amount of data.
-  void sample_keys(const kv::StateMachine& machine);
-
+  Context& node_;
   health::ColdReadMeter reads_;
-  KeySample sample_;
+  RunningMedian shared_disk_bytes_;  // one measurement of a busy disk can be far off
+  std::set<NodeId> without_room_;
 };
 
 }  // namespace holdfast::node

@@ -86,6 +86,10 @@ Status Replica::status() const {
   s.snapshots.describe(status);
   s.cooling.describe(status.tiering);
   s.repair.describe(status.tiering);
+  // The repair keeps only a limited number of the damaged keys.
+  if (std::uint64_t& keys = status.tiering.damaged_keys; keys > 0)
+    keys = std::max(keys, s.cooling.unreadable_values());
+  status.tiering.unfit_learners = s.learners.find_unfit();
   status.tiering.room = s.own_room();
   status.tiering.pinned_bytes = s.evictor.limit().pinned_bytes();
   status.tiering.pinned_bytes_max = s.evictor.limit().pinned_bytes_max();

@@ -106,7 +106,30 @@ std::vector<Fault> faults_of_one_node() {
        [](Member&, Facts& f) {
          f.tiering = {.is_on = true, .data_bytes = 90 * kGiB, .data_bytes_max = 100 * kGiB};
        },
-       "room for 100 GiB. Writes will soon"},
+       "may take 100 GiB on the smallest disk. Writes will soon"},
+      {"no_room",
+       [](Member&, Facts& f) {
+         f.tiering = {.is_on = true, .data_bytes = 2 * kGiB, .room = {9 * kGiB, kGiB}};
+       },
+       "Node 3 has no room"},
+      {"cold_damage", [](Member&, Facts& f) { f.tiering.damaged_keys = 7; }, "can't read 7 keys"},
+      {"cold_damage",
+       [](Member&, Facts& f) {
+         f.raft.is_caught_up = false;
+         f.tiering.halted_at = 12;
+       },
+       "halted at log entry 12"},
+      {"cooling",
+       [](Member&, Facts& f) {
+         f.raft.is_caught_up = false;
+         f.tiering = {.is_on = true, .pinned_bytes = 9, .pinned_bytes_max = 8, .cooling_failure = "no space", .is_stalled = true};
+       },
+       "to its disk: no space. Its memory is full, so it applies no log entries"},
+      {"large_collections",
+       [](Member&, Facts& f) {
+         f.tiering = {.is_on = true, .pinned_bytes = kGiB, .pinned_bytes_max = 4 * kGiB, .large_collection_bytes = 3 * kGiB};
+       },
+       "Collections that take 3.0 GiB"},
       {"working_set",
        [](Member&, Facts& f) {
          f.tiering = {.is_on = true,

@@ -212,6 +212,47 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations: {summary: "The data of holdfast takes 95% of the room on the smallest disk."}
+  - name: NodeWithoutRoom_QuietWhileTheDataFits_ThenFiresInsteadOfTheAlertsForMemoryAndLag
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_tiered_data_bytes{job="holdfast", instance="a"}', values: 50x20}
+      - {series: 'holdfast_tiered_room_bytes{job="holdfast", instance="a"}', values: 0x4 100x4 40x10}
+      - {series: 'holdfast_cooling_fails{job="holdfast", instance="b"}', values: 0x9 1x10}
+      - {series: 'holdfast_cooling_stalled{job="holdfast", instance="b"}', values: 0x9 1x10}
+      - {series: 'holdfast_pinned_bytes{job="holdfast", instance="b"}', values: 20x9 99x10}
+      - {series: 'holdfast_pinned_max_bytes{job="holdfast", instance="b"}', values: 80x20}
+      - {series: 'holdfast_raft_caught_up{job="holdfast", instance="b"}', values: 1x9 0x10}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="b"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: HoldfastNodeWithoutRoom, eval_time: 4m}
+      - {alertname: HoldfastNodeWithoutRoom, eval_time: 9m}
+      - {alertname: HoldfastMemoryNearLimit, eval_time: 15m}
+      - {alertname: HoldfastNodeBehind, eval_time: 15m}
+      - alertname: HoldfastNodeWithoutRoom
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, instance: "a"}
+            exp_annotations: {summary: "The disk of a has no room for the data, or takes no values. Run `holdfast doctor`."}
+          - exp_labels: {severity: critical, job: holdfast, instance: "b"}
+            exp_annotations: {summary: "The disk of b has no room for the data, or takes no values. Run `holdfast doctor`."}
+  - name: ColdDamage_NodeHalts_FiresWithTheNumberOfKeysAndIsNotBehind
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_cold_damaged_keys{job="holdfast", instance="a"}', values: 0x9 2000000x10}
+      - {series: 'holdfast_cold_halted{job="holdfast", instance="a"}', values: 0x9 1x10}
+      - {series: 'holdfast_raft_caught_up{job="holdfast", instance="a"}', values: 1x9 0x10}
+      - {series: 'holdfast_raft_has_majority{job="holdfast", instance="a"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: HoldfastColdDamage, eval_time: 9m}
+      - {alertname: HoldfastNodeBehind, eval_time: 15m}
+      - alertname: HoldfastColdDamage
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, instance: "a"}
+            exp_annotations:
+              summary: >-
+                a can't read the cold values of 2000000 keys. It needs another node that has them, or a backup. Run
+                `holdfast doctor`.
   - name: WorkingSetTooLarge_QuietAfterAScanOrWithFewReads_FiresIfItLasts
     interval: 1m
     input_series:

@@ -5,6 +5,7 @@
 #include "config/setting.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/text.hpp"
+#include "health/rooms.hpp"
 #include "kv/core/glob.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/shards/shard_state.hpp"
@@ -119,6 +120,26 @@ std::optional<Reply> refuse_end_of_tiering(const LocalCall& call) {
   return std::nullopt;
 }
 
+// Judges this node by the limit and the policy that the same command sets.
+std::optional<Reply> refuse_start_of_tiering(const LocalCall& call, const ConfigChange& change) {
+  const auto changes = [&](std::string_view name) {
+    return std::ranges::contains(change.replicated, name, &config::Setting::name);
+  };
+  const config::Options& wanted = change.wanted;
+  if (!changes(kv::kTieringSetting) || wanted.data_tiering != "yes" || wanted.cools_eagerly() ||
+      call.services.machine.request_limits().tiers_data)
+    return std::nullopt;
+  health::View view = call.services.cluster.health_view();
+  health::Facts& own = *std::ranges::find(view.members, view.observer, &health::Member::id)->facts;
+  if (wanted.maxmemory != own.memory.max_bytes)
+    own.memory.max_bytes = own.memory.limit_bytes = wanted.maxmemory;
+  if (changes(kv::kPolicySetting))
+    own.tiering.needs.has_policy = wanted.maxmemory_policy != kv::kMemoryPolicies[0];
+  const auto obstacle = health::obstacle_to_tiering(view);
+  if (!obstacle) return std::nullopt;
+  return Reply::error("ERR data-tiering stays off, because " + obstacle->text);
+}
+
 std::expected<ConfigChange, Reply> parse_change(const LocalCall& call, bool may_use_log) {
   const kv::Args args = call.args;
   if (args.size() % 2 != 0) return std::unexpected(kv::wrong_arity("config|set"));
@@ -141,6 +162,7 @@ std::expected<ConfigChange, Reply> parse_change(const LocalCall& call, bool may_
     if (row->name != kv::kTieringSetting || row->text(change.wanted) != "no") continue;
     if (auto refusal = refuse_end_of_tiering(call)) return std::unexpected(std::move(*refusal));
   }
+  if (auto refusal = refuse_start_of_tiering(call, change)) return std::unexpected(std::move(*refusal));
   return change;
 }
 

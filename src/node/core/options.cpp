@@ -182,6 +182,10 @@ std::optional<std::string> check_limits(const Options& options) {
   if (client_bytes != 0 && client_bytes < std::min(kClientBytesMin, 2 * options.value_bytes_max)) {
     return "--maxmemory-clients must be 0, or at least 1mb";
   }
+  if (options.data_tiering == "yes" && options.maxmemory == 0 && !options.cools_eagerly()) {
+    return "--data-tiering needs a limit of memory, because values go to the disk only when the "
+           "memory gets short. Set --memory-limit or --maxmemory above 0, or remove both";
+  }
   return std::nullopt;
 }
 

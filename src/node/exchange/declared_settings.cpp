@@ -21,11 +21,12 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users)
+DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users, std::function<health::View()> view)
     : node_(node),
       topic_(node.own_writes.add(
           {.write_missing = [this] { write_missing(); }, .begins_at_once = true})),
       log_changes_users_(log_changes_users),
+      tiering_(node, std::move(view)),
       owes_start_(!own_lines(node.options, false).empty()) {}
 
 void DeclaredSettings::options_reloaded() {
@@ -48,6 +49,12 @@ std::set<NodeId> DeclaredSettings::members() const {
 
 void DeclaredSettings::write_missing() {
   const kv::StateMachine& machine = node_.replica.machine();
+  may_be_outdated_ |= tiering_.update(node_.now());
+  // A declaration without data-tiering would withdraw one that the log may have, so it must wait.
+  if (tiering_.is_undecided() && node_.raft().log().last_index() > Index(1)) {
+    is_first_turn_ = false;
+    return;
+  }
   // Submit this node's settings in the very first turn, without waiting until the log is applied.
   // They then precede all requests of this node's clients.
   if (std::exchange(is_first_turn_, false)) {
@@ -78,7 +85,7 @@ void DeclaredSettings::declare(bool with_password) {
   std::vector<std::string> words{std::string(kv::kDeclare),
                                  std::to_string(node_.options.id.value()), has_started ? "1" : "0",
                                  id_list(members())};
-  for (const auto& [name, value] : own_lines(node_.options, with_password)) {
+  for (const auto& [name, value] : lines_to_declare(node_, with_password)) {
     words.insert(words.end(), {name, value});
   }
   node_.own_writes.submit(topic_, words, [this, has_started](const kv::Reply& reply) {
@@ -87,6 +94,10 @@ void DeclaredSettings::declare(bool with_password) {
 }
 
 void DeclaredSettings::end_turn(Instant now) {
+  if (tiering_.update(now)) {
+    may_be_outdated_ = true;
+    if (node_.replica.is_current()) write_missing();
+  }
   if (now < comparison_due_) return;
   const bool is_current = node_.replica.is_current();
   if (is_current && node_.own_writes.under_way(topic_) > 0) return;
@@ -96,7 +107,11 @@ void DeclaredSettings::end_turn(Instant now) {
   may_be_outdated_ = true;
   std::vector<health::Drift> found = find_drift(node_);
   for (const health::Drift& drift : found) {
-    if ((!drift.is_problem && !logs_all_) || std::ranges::count(known_, drift) > 0) continue;
+    // The sizes in an obstacle to tiering change all the time.
+    const auto is_same = [&](const health::Drift& known) {
+      return node_.tiering_obstacle ? known.text == drift.text : known == drift;
+    };
+    if ((!drift.is_problem && !logs_all_) || std::ranges::any_of(known_, is_same)) continue;
     node_.log(LogLevel::kWarning, "{}. {}", drift.text, drift.advice);
     known_.push_back(drift);
   }

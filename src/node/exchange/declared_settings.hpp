@@ -1,11 +1,13 @@
 #pragma once
 
+#include <functional>
 #include <set>
 #include <vector>
 
 #include "health/facts.hpp"
 #include "kv/state/declarations.hpp"
 #include "node/core/context.hpp"
+#include "node/exchange/tiering_gate.hpp"
 
 namespace holdfast::node {
 
@@ -18,7 +20,7 @@ namespace holdfast::node {
 class DeclaredSettings {
  public:
   // `log_changes_users` says that the log found at startup may contain changes to ACL users.
-  DeclaredSettings(Context& node, bool log_changes_users);
+  DeclaredSettings(Context& node, bool log_changes_users, std::function<health::View()> view);
 
   void options_reloaded();
   void end_turn(Instant now);
@@ -31,6 +33,7 @@ class DeclaredSettings {
   Context& node_;
   const OwnWrites::TopicId topic_;
   const bool log_changes_users_;
+  TieringGate tiering_;
   bool is_first_turn_ = true;
   bool owes_start_;  // the settings that the node started with are not declared yet
   // Tells write_missing() to compare this node's settings with its recorded declaration. The flag

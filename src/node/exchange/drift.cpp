@@ -28,6 +28,10 @@ std::optional<std::string> obstacle(const Context& node, std::string_view settin
                                     std::string_view value) {
   if (setting == kv::kTieringSetting && value == "no")
     return "Only CONFIG SET turns it off, because it checks that the data fits into memory.";
+  if (setting == kv::kTieringSetting && node.tiering_obstacle) {
+    if (node.tiering_obstacle->empty()) return std::nullopt;
+    return "It stays off, because " + *node.tiering_obstacle + ".";
+  }
   const kv::Declarations& declared = node.replica.machine().declarations();
   std::vector<NodeId> objecting;
   for (const auto& [id, other] : declared.values_of(setting)) {
@@ -105,6 +109,14 @@ std::optional<Drift> password_drift(const Context& node) {
                "Give all nodes the same password. If they have it, put it in force with: "
                "ACL SETUSER default resetpass >PASSWORD. If no administrator can log in, set "
                "rescue-password-file first"};
+}
+
+std::optional<Drift> memory_limit_drift(const Context& node) {
+  const Options& options = node.options;
+  if (!node.replica.machine().tiering().is_on || options.maxmemory != 0 || options.cools_eagerly())
+    return std::nullopt;
+  return Drift{"data-tiering moves no value to the disk, because there is no limit of memory",
+               "Set memory-limit or maxmemory, before the data outgrows the memory."};
 }
 
 std::optional<Drift> rescue_drift(const Context& node) {
@@ -209,6 +221,12 @@ kv::Declarations::Lines own_lines(const Options& options, bool with_password) {
   return lines;
 }
 
+kv::Declarations::Lines lines_to_declare(const Context& node, bool with_password) {
+  kv::Declarations::Lines lines = own_lines(node.options, with_password);
+  if (node.tiering_obstacle) lines.erase(std::string(kv::kTieringSetting));
+  return lines;
+}
+
 bool declares_password(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   return machine.users().find(kv::kDefaultUser) != nullptr ||
@@ -221,7 +239,7 @@ bool must_declare(const Context& node) {
   const kv::StateMachine& machine = node.replica.machine();
   const kv::Declarations& declared = machine.declarations();
   if (!declared.members().empty() && !declared.has_declared(self)) return true;
-  return declared.lines_of(self) != own_lines(node.options, declares_password(node));
+  return declared.lines_of(self) != lines_to_declare(node, declares_password(node));
 }
 
 std::vector<Drift> find_drift(const Context& node) {
@@ -239,6 +257,7 @@ std::vector<Drift> find_drift(const Context& node) {
     add(member_drift(node.options, node.raft().membership()));
   }
   if (is_current) add(rescue_drift(node));
+  if (is_current) add(memory_limit_drift(node));
   if (!is_current || must_declare(node)) return found;
   for (const std::string_view setting : kv::ClusterSettings::kNames)
     add(setting_drift(node, setting));

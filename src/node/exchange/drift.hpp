@@ -18,7 +18,9 @@ inline constexpr Duration kTimeToFindLeader = std::chrono::seconds(5);
 // Returns the node's configured values for cluster-wide settings, in the form that goes into the
 // Raft log.
 kv::Declarations::Lines own_lines(const Options& options, bool with_password);
-// Whether this node must declare its settings, that is, write own_lines() to the log. False if the
+// Returns own_lines(), but without a setting that TieringGate withholds.
+kv::Declarations::Lines lines_to_declare(const Context& node, bool with_password);
+// Whether this node must declare its settings, that is, write those lines to the log. False if the
 // replicated state has these lines already, or if no member configures any cluster-wide setting.
 bool must_declare(const Context& node);
 bool declares_password(const Context& node);

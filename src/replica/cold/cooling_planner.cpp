@@ -223,6 +223,7 @@ void CoolingPlanner::move_misplaced(Instant now) {
     if (!std::exchange(tidied_.has_files_to_empty, false) && !may_warm()) return;
     moving_.began = now;
     moving_.has_written = false;
+    moving_.unreadable_before = std::exchange(moving_.unreadable, 0);
   }
   const bool hurries = (tidied_.is_behind || brake_.is_tight()) && !may_warm();
   const std::uint64_t bytes = batch_bytes() * (hurries ? 2 : 1);
@@ -253,6 +254,7 @@ void CoolingPlanner::on(Instant now, result::ColdValuesWritten& written) {
   tidied_.files = std::max<std::size_t>(tidied_.files, 1);
   brake_.note_free(written.free_bytes);
   pass.has_failed = written.failure.has_value();
+  for (const auto& item : written.job.batch.items) pass.unreadable += item.read_failure ? 1U : 0U;
   if (!written.failure) {
     pass.has_written |= !std::ranges::all_of(
         written.job.batch.items, [](const auto& item) { return item.read_failure.has_value(); });
@@ -282,6 +284,7 @@ void CoolingPlanner::explain_oom(Instant now, kv::Reply& reply) const {
 void CoolingPlanner::on(Instant now, result::ColdFilesTidied& tidied) {
   std::ranges::move(tidied.warnings, std::back_inserter(output_.warnings));
   tidied_ = std::move(tidied);
+  if (!tidied_.has_files_to_empty) moving_.unreadable = moving_.unreadable_before = 0;
   tidy_at_ = std::min(tidy_at_, now + config_.tiering.tidy_interval);
   const bool is_compacting = tidied_.frees_garbage && !moving_.has_failed;
   brake_.note_tidied(tidied_,
@@ -311,6 +314,7 @@ void CoolingPlanner::describe(TieringStatus& status) const {
   status.keys = totals.keys;
   status.bytes = totals.saved_memory;
   status.hot_bytes = totals.coolable_memory + (loaded_ == nullptr ? 0 : loaded_->bytes());
+  status.large_collection_bytes = totals.large_collection_memory;
   status.files = tidied_.files;
   status.file_bytes = tidied_.bytes;
   status.lookups = lookups_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -78,6 +79,8 @@ class CoolingPlanner {
   bool take_wish_for_snapshot() { return std::exchange(wishes_snapshot_, false); }
   // The memory of loaded copies and of batches, which can be freed at any time.
   std::uint64_t buffer_bytes() const;
+  // Each pass tries to move all values out of the suspect files, and so counts the damaged ones.
+  std::uint64_t unreadable_values() const { return std::max(moving_.unreadable, moving_.unreadable_before); }
   void describe(TieringStatus& status) const;
 
  private:
@@ -89,6 +92,9 @@ class CoolingPlanner {
     bool is_running = false;
     bool has_written = false;  // a value of this pass
     bool has_failed = false;   // the last batch
+    // The values that this pass, and the one before it, could not read.
+    std::uint64_t unreadable = 0;
+    std::uint64_t unreadable_before = 0;
     Instant began = {};
     Instant next_step = {};
   };

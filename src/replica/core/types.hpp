@@ -229,6 +229,8 @@ struct TieringStatus {
   kv::MemberRoom room = {};
   std::uint64_t data_bytes = 0;      // see kv::StateMachine::footprint_on_disk()
   std::uint64_t data_bytes_max = 0;  // the limit for it; zero if there is none
+  std::uint64_t large_collection_bytes = 0;  // see kv::ColdTotals::large_collection_memory
+  std::map<NodeId, std::string> unfit_learners = {};  // see LearnerCheck::find_unfit()
 };
 
 // The present state of a node, for INFO, ROLE, CLUSTER and `holdfast status`.

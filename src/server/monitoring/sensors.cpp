@@ -15,6 +15,7 @@
 
 #include "server/net/asio.hpp"
 #include "storage/commit_file.hpp"
+#include "storage/data_folder.hpp"
 #include "tls/examination.hpp"
 
 namespace holdfast::server {
@@ -59,6 +60,22 @@ bool add_files_in(storage::Disk& disk, const std::string& folder, FolderSpace& s
     bytes += static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE;
   }
   return true;
+}
+
+struct SetAsideFolders {
+  std::string names;
+  FolderSpace space;
+};
+
+SetAsideFolders measure_set_aside(storage::Disk& disk, const std::string& data_folder) {
+  SetAsideFolders found;
+  for (const std::string& name : disk.list(data_folder).value_or(std::vector<std::string>())) {
+    if (!storage::parse_damaged_name(name)) continue;
+    found.names += (found.names.empty() ? "" : " and ") + name;
+    for (const char* part : {"log", "snapshot", "cold"})
+      add_files_in(disk, std::filesystem::path(data_folder) / name / part, found.space);
+  }
+  return found;
 }
 
 }  // namespace
@@ -134,7 +151,10 @@ void Sensors::measure() {
   std::error_code ignored;
   std::string lost_writes =
       storage::find_lost_writes(disk_, std::filesystem::absolute(data_folder_, ignored));
+  SetAsideFolders set_aside = measure_set_aside(disk_, data_folder_);
   const std::lock_guard lock(mutex_);
+  host_.disk.set_aside = std::move(set_aside.names);
+  host_.disk.set_aside_bytes = set_aside.space.lasting + set_aside.space.temporary;
   host_.disk.lost_writes = std::move(lost_writes);
   host_.disk.size_bytes = is_known ? space.size : 0;
   // Count temporary files as free space. The health check asks whether a snapshot fits into

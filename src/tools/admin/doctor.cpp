@@ -12,6 +12,7 @@
 #include "health/service_checks.hpp"
 #include "health/shard_comparison.hpp"
 #include "health/store_checks.hpp"
+#include "health/rooms.hpp"
 #include "health/text.hpp"
 #include "tools/admin/visit.hpp"
 
@@ -274,7 +275,7 @@ void note_learners(const health::View& view, std::vector<std::string>& notes) {
   const auto learners = std::ssize(view.members) - voters;
   if (view.cluster == 0 || (voters + learners - 1) / 2 == (voters - 1) / 2) return;
   for (const health::Member& member : view.members) {
-    if (member.is_voter()) continue;
+    if (member.is_voter() || !health::why_stays_learner(view, member.id).empty()) continue;
     notes.push_back(
         fmt::format("Node {0} is a learner, and has no vote. To give it one, run "
                     "`holdfast member promote {0}`.",

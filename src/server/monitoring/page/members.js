@@ -8,7 +8,10 @@ function bar(share) {
   return element("div", "bar", used);
 }
 
-function lagText(facts) {
+function lagText(facts, isTooSmall) {
+  if (facts.cold_halted_at) return `halted at entry ${count(facts.cold_halted_at)}`;
+  if (facts.cooling_stalled) return "stopped by its disk";
+  if (isTooSmall) return "too small to join";
   if (facts.snapshot_total_bytes) {
     return `snapshot, ${size(facts.snapshot_received_bytes)} of ${size(facts.snapshot_total_bytes)}`;
   }
@@ -43,12 +46,23 @@ function coldReadText(facts) {
   return `${share}, ${time(facts.cold_read_us)} each`;
 }
 
+// A member with less room than the cluster's limit shows its own.
+function diskRoomParts(facts) {
+  const rooms = [facts.tiered_data_bytes_max, facts.shared_disk_room_bytes].filter(Boolean);
+  return roomParts(facts.tiered_data_bytes, rooms.length ? Math.min(...rooms) : 0);
+}
+
+function damageRow(facts, row) {
+  const keys = facts.cold_damaged_keys;
+  return keys ? row("Damaged", ["cold_damage"], `${count(keys)} ${keys === 1 ? "key" : "keys"}`) : [];
+}
+
 function tieringRows(facts, row) {
   return [
-    ...row("Values", [], `${size(facts.hot_bytes)} hot, ${size(facts.cold_bytes)} cold`),
+    ...row("Values", ["cooling"], `${size(facts.hot_bytes)} hot, ${size(facts.cold_bytes)} cold`),
     ...row("Cold reads", ["working_set", "cold_reads_slow"], coldReadText(facts)),
-    ...row("RAM room", ["memory"], ...roomParts(facts.pinned_bytes, facts.pinned_bytes_max)),
-    ...row("Disk room", ["disk_room"], ...roomParts(facts.tiered_data_bytes, facts.tiered_data_bytes_max))];
+    ...row("RAM room", ["memory", "large_collections"], ...roomParts(facts.pinned_bytes, facts.pinned_bytes_max)),
+    ...row("Disk room", ["disk_room", "no_room"], ...diskRoomParts(facts))];
 }
 
 function cacheParts(facts) {
@@ -70,15 +84,16 @@ function syncText(facts) {
 }
 
 // `severity(checks)` returns the severity of the member's worst problem among the named checks.
-function factList(facts, severity) {
+function factList(facts, severity, isTooSmall) {
   const row = (name, checks, ...parts) => [element("dt", "", name), element("dd", severity(checks), ...parts)];
   const left = facts.certificate_left_seconds;
   const ahead = facts.clock_ahead_ms;
   return element("dl", "",
-      ...row("Lag", ["behind", "cut_off", "snapshot_failed"], lagText(facts)),
+      ...row("Lag", ["behind", "cut_off", "snapshot_failed"], lagText(facts, isTooSmall)),
       ...row("Disk", ["lost_files", "disk_full", "disk_low"], ...diskParts(facts)),
       ...row("Memory", ["memory"], ...memoryParts(facts)),
       ...facts.data_tiering ? tieringRows(facts, row) : [],
+      ...damageRow(facts, row),
       ...facts.cache_budget_bytes ? row("Caches", [], ...cacheParts(facts)) : [],
       ...facts.indexes ? row("Indexes", ["index_memory", "index_backlog"], ...indexParts(facts)) : [],
       ...row("Sync", ["disk_slow"], syncText(facts)),
@@ -104,13 +119,15 @@ function silenceText(member) {
 
 function memberCard(member, status) {
   const own = status.problems.filter((problem) => problem.node === member.id);
-  // The room on the disks is the same for all members, so that problem names no node.
-  const shared = status.problems.filter((problem) => problem.check === "disk_room" && (problem.shard ?? 0) === member.facts?.shard);
+  // These checks concern the data, which is the same at all members.
+  const shared = status.problems.filter((problem) => ["disk_room", "large_collections"].includes(problem.check) &&
+      (problem.shard ?? 0) === member.facts?.shard);
+  const isTooSmall = status.members.some((other) => other.facts?.unfit_learners?.[member.id]);
   const severity = (checks) => [...own, ...shared].find((problem) => checks.includes(problem.check))?.severity ?? "";
   const card = element("li", `member ${own[0]?.severity ?? ""} ${member.up ? "" : "absent"}`,
       element("h3", "", `Node ${member.id}`, roleTag(member), member.voter ? "" : element("span", "tag", "learner")),
       element("p", "address", member.address, member.id === status.seen_by ? " · this node" : ""),
-      member.facts ? factList(member.facts, severity) : element("p", "silence", silenceText(member)));
+      member.facts ? factList(member.facts, severity, isTooSmall) : element("p", "silence", silenceText(member)));
   card.id = `node-${member.id}`;
   return card;
 }
