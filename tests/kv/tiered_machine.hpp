@@ -16,8 +16,9 @@ class MemoryStorage final : public ColdStorage {
   struct File final : ColdFile {
     File() : ColdFile(1, std::make_shared<LoadedValues>()) {}
     std::expected<std::string, std::string> read(std::uint32_t offset, std::uint32_t) override {
-      if (++reads == failing_read) return std::unexpected("the read has failed");
-      return records.at(offset);
+      if (++reads != failing_read) return records.at(offset);
+      suspect();
+      return std::unexpected("the read has failed");
     }
 
     std::vector<std::string> records;

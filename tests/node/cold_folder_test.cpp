@@ -84,6 +84,25 @@ TEST_F(ColdFolderOnFullDisk, EmptiedFileAwaitsASnapshot_NoOtherFileIsCompacted) 
   EXPECT_TRUE(is_compacted(places));
 }
 
+TEST_F(ColdFolderOnFullDisk, AllFilesAreSuspect_TheNextIsEmptiedWhenTheLastIsGone) {
+  std::vector files{write_file(), write_file(), write_file()};
+  for (const auto& places : files) places.front().file()->suspect();
+  listed.clear();
+  const auto is_emptied = [&](const auto& places) { return is_compacted(places); };
+  while (!files.empty()) {
+    ASSERT_EQ(std::ranges::count_if(files, is_emptied), 1);
+    std::erase_if(files, [](const auto& places) { return places[0].file()->is_being_emptied(); });
+  }
+}
+
+TEST(ColdFolder, SmallDisk_HoldsAtLeast64FilesOfAMebibyteOrMore) {
+  sim::VirtualDisk disk;
+  for (const auto& [disk_mib, file_mib] : {std::pair(32u, 1u), {640u, 10u}, {100'000u, 64u}}) {
+    disk.set_space(std::uint64_t{disk_mib} << 20);
+    EXPECT_EQ(ColdFolder(disk, "/", {}).options().file_bytes, file_mib << 20);
+  }
+}
+
 TEST(ColdInbox, SuspectFileIsFetchedAgainAndTheTransferEnds_TheFileStaysForItsStubs) {
   ColdDisk cold;
   const std::string value(3000, 'x');

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -48,8 +49,12 @@ class FaultyDisk final : public storage::Disk {
     return disk_.lock(path);
   }
   Space space(const std::string&) override {
-    constexpr std::uint64_t kSize = 1ULL << 40;
-    return {kSize, is_nearly_full ? 0 : kSize};
+    const std::lock_guard lock(mutex_);
+    return is_nearly_full ? Space{space_.size, 0} : space_;
+  }
+  void report_space(const Space& space) {
+    const std::lock_guard lock(mutex_);
+    space_ = space;
   }
 
  private:
@@ -85,6 +90,8 @@ class FaultyDisk final : public storage::Disk {
   }
 
   storage::PosixDisk disk_;
+  std::mutex mutex_;
+  Space space_{1ULL << 40, 1ULL << 40};
   std::atomic<bool> blocks_syncs_ = false;
   std::atomic<bool> has_blocked_sync_ = false;
 };

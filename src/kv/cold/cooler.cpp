@@ -45,7 +45,6 @@ std::expected<void, std::string> CoolingBatch::write(ColdStorage& storage) {
     if (const ColdPlace& old = item.value.place; old.file()) {
       auto copy = old.file()->read(old.offset(), old.length());
       if (!copy) {
-        old.file()->suspect();
         item.read_failure = std::move(copy.error());
         continue;
       }

@@ -102,7 +102,6 @@ std::expected<std::string, std::string> InlineChunk::make(std::size_t part,
       const ColdFileRef file = storage.file(stub.file);
       record = file->read(stub.offset, stub.length);
       if (!record) {
-        file->suspect();
         return std::unexpected("the value of the key '" + printable(pair.key, 128) +
                                "' can't be read: " + record.error());
       }

@@ -31,7 +31,8 @@ class ColdFile : public boost::intrusive_ref_counter<ColdFile> {
       : id_(id), loaded_(std::move(loaded)) {}
   virtual ~ColdFile() = default;
 
-  // Returns the verified bytes of a record, or the reason why they can't be read.
+  // Returns the verified bytes of a record, or the reason why they can't be read. The file then
+  // becomes suspect, unless the process only lacked a descriptor.
   virtual std::expected<std::string, std::string> read(std::uint32_t offset,
                                                        std::uint32_t length) = 0;
   // Says that the record will be read soon. The disk can then read many of them side by side.
@@ -44,9 +45,10 @@ class ColdFile : public boost::intrusive_ref_counter<ColdFile> {
   // The Cooler moves the values of a file that is being emptied to other files.
   bool is_being_emptied() const { return is_being_emptied_; }
   void begin_emptying() { is_being_emptied_ = true; }
-  // A file is suspect if a read of it has failed, or if it is missing. It is emptied, too.
+  // A file is suspect if a read of it has failed, or if it is missing. It is emptied as soon as the
+  // disk has room for that.
   bool is_suspect() const { return is_suspect_; }
-  void suspect() { is_suspect_ = is_being_emptied_ = true; }
+  void suspect() { is_suspect_ = true; }
   void trust() { is_suspect_ = is_being_emptied_ = false; }
 
  private:

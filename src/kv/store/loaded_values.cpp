@@ -19,6 +19,7 @@ void ColdRead::execute() {
   } else if (auto content = decode_record(*bytes, value.summary)) {
     result = std::move(*content);
   } else {
+    place.file()->suspect();
     result = std::unexpected("its record holds another value");
   }
 }
@@ -56,7 +57,6 @@ LoadedValues::CopyRef LoadedValues::find_or_read(const Entry& entry) {
     requeue(copy);
     return copy;
   }
-  value.place.file()->suspect();
   note_damage({std::string(entry.key()), value.summary, copy->content.error()});
   drop(copy);
   throw UnreadableValue();

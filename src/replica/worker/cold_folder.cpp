@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "storage/cold/cold_format.hpp"
-#include "storage/disk/disk_reserve.hpp"
 #include "storage/disk/spare_files.hpp"
 
 namespace holdfast::replica {
@@ -33,8 +32,9 @@ std::expected<std::string, std::string> OpenColdFile::read(std::uint32_t offset,
   const auto file = handle();
   if (file == nullptr) return std::unexpected(path_ + " is missing");
   auto value = storage::ColdRecords{*file, path_, id()}.read(offset, length);
-  if (!value) return std::unexpected(value.error().message());
-  return std::move(*value);
+  if (value) return std::move(*value);
+  if (!value.error().is_shortage()) suspect();
+  return std::unexpected(value.error().message());
 }
 
 void OpenColdFile::expect_read(std::uint32_t offset, std::uint32_t length) {
@@ -92,9 +92,11 @@ storage::IoResult<void> ColdFolder::open(std::uint64_t id, bool is_spare) {
   if (!opened) return std::unexpected(opened.error());
   const auto size = (*opened)->size();
   if (!size) return std::unexpected(size.error());
+  if (appended_ == id) seal();
   // Stubs and snapshots may refer to an earlier file with this id, so its object is kept.
   auto& known = static_cast<OpenColdFile&>(*file(id));
   known.set_handle(std::move(*opened));
+  known.handle()->seal();
   known.trust();
   known.bytes = *size;
   known.is_spare = is_spare;
@@ -114,6 +116,10 @@ std::uint64_t ColdFolder::freeing_bytes() const {
 
 std::uint64_t ColdFolder::reserve_bytes() const {
   return storage::reserve_size(*disk_, data_dir_);
+}
+
+storage::ReserveLoan ColdFolder::loan_of_spare_files() const {
+  return {*disk_, data_dir_, storage::ReserveLoan::Source::kSpareFiles};
 }
 
 storage::IoResult<void> ColdFolder::make_dir() {
@@ -138,9 +144,8 @@ storage::IoResult<void> ColdFolder::begin_file() {
 
 storage::IoResult<void> ColdFolder::write(storage::File& file, std::uint64_t offset,
                                           std::string_view bytes) {
-  using enum storage::ReserveLoan::Source;
-  storage::ReserveLoan loan(*disk_, data_dir_,
-                            may_use_reserve_ ? kSpareFilesAndReserve : kSpareFiles);
+  storage::ReserveLoan loan =
+      may_use_reserve_ ? storage::ReserveLoan(*disk_, data_dir_) : loan_of_spare_files();
   auto written = loan.run(bytes.size(), [&] { return file.write_at(offset, bytes); });
   if (written) written = file.sync();
   if (!written) std::ignore = file.shrink(offset);  // only frees space
@@ -153,7 +158,10 @@ std::expected<std::vector<kv::ColdPlace>, std::string> ColdFolder::append(
     std::span<const std::string_view> records) {
   std::vector<kv::ColdPlace> places;
   if (records.empty()) return places;
-  if (appended_ && files_.at(*appended_)->is_being_emptied()) seal();
+  if (appended_) {
+    const OpenColdFile& newest = *files_.at(*appended_);
+    if (newest.is_being_emptied() || newest.is_suspect()) seal();
+  }
   if (!appended_) {
     if (auto begun = begin_file(); !begun) return std::unexpected(begun.error().message());
   }
@@ -170,6 +178,11 @@ std::expected<std::vector<kv::ColdPlace>, std::string> ColdFolder::append(
   if (!written || file->bytes >= options_.file_bytes) seal();
   if (!written) return std::unexpected(written.error().message());
   return places;
+}
+
+void ColdFolder::seal() {
+  if (appended_) files_.at(*appended_)->handle()->seal();
+  appended_.reset();
 }
 
 std::vector<kv::ListedFile> ColdFolder::list(const kv::ColdFiles& files) {

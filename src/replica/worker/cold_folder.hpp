@@ -14,10 +14,12 @@
 #include "kv/store/loaded_values.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "storage/disk/disk.hpp"
+#include "storage/disk/disk_reserve.hpp"
 
 namespace holdfast::replica {
 
-// A cold file on a disk. It stays open, so that its values outlive a deleted folder.
+// A cold file on a disk. It stays open while the process has enough descriptors, so that its values
+// outlive a deleted folder; see storage::File::seal().
 class OpenColdFile final : public kv::ColdFile {
  public:
   // `file` is null if the file is missing.
@@ -26,7 +28,7 @@ class OpenColdFile final : public kv::ColdFile {
 
   std::expected<std::string, std::string> read(std::uint32_t offset, std::uint32_t length) override;
   void expect_read(std::uint32_t offset, std::uint32_t length) override;
-  // Returns null if the file is missing, or was closed. Any thread may call these two.
+  // Returns null if the file is missing, or was sacrificed. Any thread may call these two.
   std::shared_ptr<storage::File> handle() const;
   void set_handle(std::unique_ptr<storage::File> file);
   const std::string& path() const { return path_; }
@@ -70,7 +72,7 @@ class ColdFolder final : public kv::ColdStorage {
   // Whether append() may use the disk's reserve from now on.
   void allow_reserve(bool is_allowed) { may_use_reserve_ = is_allowed; }
   // Ends the file that is being appended to. The next records begin a new one.
-  void seal() { appended_.reset(); }
+  void seal();
   bool is_appended(const OpenColdFile& file) const { return appended_ == file.id(); }
 
   // Returns the list for a snapshot that names these files. None of them changes any more.
@@ -97,6 +99,7 @@ class ColdFolder final : public kv::ColdStorage {
   // are still being freed, and of the log's spare files.
   std::uint64_t freeing_bytes() const;
   std::uint64_t reserve_bytes() const;
+  storage::ReserveLoan loan_of_spare_files() const;
   const std::shared_ptr<kv::LoadedValues>& loaded_values() const { return loaded_; }
 
  private:

@@ -65,7 +65,8 @@ storage::IoResult<void> ColdInbox::begin_file(ColdFolder& folder, const kv::List
   make_room(folder, file.bytes, warnings);
   if (auto made = folder.make_dir(); !made) return made;
   auto draft = storage::SnapshotDraft::create(
-      *disk_, folder.path_of(file.id) + std::string(storage::kTemporarySuffix));
+      *disk_, folder.path_of(file.id) + std::string(storage::kTemporarySuffix),
+      folder.loan_of_spare_files());
   if (!draft) return std::unexpected(draft.error());
   partial_.emplace(file, std::move(*draft));
   return {};
@@ -106,10 +107,13 @@ void ColdInbox::make_room(ColdFolder& folder, std::uint64_t bytes,
                           std::vector<std::string>& warnings) {
   // The log needs room too, and the disk must not count as full.
   const std::uint64_t needed = bytes + 2 * folder.options().file_bytes + folder.reserve_bytes();
+  // The disk is asked only once, because XFS and btrfs report freed space late.
+  std::uint64_t room = std::min(folder.free_bytes(), needed) + folder.freeing_bytes();
   for (const auto& [id, file] : folder.files()) {
-    if (folder.free_bytes() >= needed) return;
+    if (room >= needed) return;
     if (present_.contains(id) || file->handle() == nullptr) continue;
     folder.sacrifice(*file);
+    room += file->bytes;
     if (std::exchange(has_sacrificed_, true)) continue;
     warnings.emplace_back(
         "the disk has no room for the old and the new cold files, so this node deletes the old "

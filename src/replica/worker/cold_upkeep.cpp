@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "storage/cold/cold_format.hpp"
 
@@ -30,6 +31,27 @@ std::uint64_t room_for_one_file(const ColdFolder& folder, const job::TidyColdFil
   const std::uint64_t free = folder.free_bytes();
   if (job.is_disk_full) return free + (awaits_snapshot ? 0 : folder.reserve_bytes() / 2);
   return free - (awaits_snapshot ? std::min(free, job.kept_free_bytes) : 0);
+}
+
+// A suspect file keeps its space until all its values are copied or repaired. So only as many are
+// emptied at once as the disk has room for, but at least one. Missing files take no space.
+void choose_suspect_files(const ColdFolder& folder, std::uint64_t room) {
+  std::uint64_t to_copy = 0;
+  bool has_begun = false;
+  for (const auto& file : folder.files() | std::views::values) {
+    if (!file->is_suspect() || !file->is_being_emptied() || file->handle() == nullptr) continue;
+    to_copy += file->live_bytes();
+    has_begun = true;
+  }
+  for (const auto& named : folder.files()) {
+    OpenColdFile& file = *named.second;
+    if (!file.is_suspect() || file.is_being_emptied()) continue;
+    if (file.handle() != nullptr && file.live_bytes() > 0) {
+      if (std::exchange(has_begun, true) && to_copy + file.live_bytes() > room) continue;
+      to_copy += file.live_bytes();
+    }
+    file.begin_emptying();
+  }
 }
 
 }  // namespace
@@ -76,7 +98,7 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const job::TidyColdFi
   std::size_t small_files = 0;
   for (const auto& file : folder.files() | std::views::values) {
     if (file->is_being_emptied() && !file->is_suspect()) to_copy += file->live_bytes();
-    if (file->is_being_emptied() || file->live_bytes() == 0) continue;
+    if (file->is_being_emptied() || file->is_suspect() || file->live_bytes() == 0) continue;
     files.push_back(file.get());
     bytes += file->bytes;
     garbage += garbage_in(*file);
@@ -88,6 +110,7 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const job::TidyColdFi
   const std::uint64_t goal = garbage > garbage_max ? garbage_max - garbage_max / 16 : garbage;
   const std::uint64_t free = folder.free_bytes();
   const std::uint64_t spare = free - std::min(free, job.kept_free_bytes);
+  choose_suspect_files(folder, spare / 2);
   const std::uint64_t room_for_one = room_for_one_file(folder, job, listed);
   std::ranges::stable_sort(files, std::greater(), garbage_share);
   for (OpenColdFile* file : files) {
@@ -112,11 +135,13 @@ void ColdUpkeep::scan(const ColdFolder& folder, std::size_t bytes,
   for (auto at = folder.files().lower_bound(scanned_id_); at != folder.files().end(); ++at) {
     OpenColdFile& file = *at->second;
     if (std::exchange(scanned_id_, file.id()) != file.id()) scanned_offset_ = 0;
-    while (scanned_offset_ < file.bytes && !file.is_being_emptied() && file.live_bytes() > 0) {
+    if (file.is_suspect() || file.is_being_emptied()) continue;
+    while (scanned_offset_ < file.bytes && file.live_bytes() > 0) {
       if (bytes < storage::kColdHeaderBytes) return;
       const auto handle = file.handle();
       const storage::ColdRecords records{*handle, file.path(), file.id()};
       const auto next = records.verify(scanned_offset_, bytes, file.bytes);
+      if (!next && next.error().is_shortage()) return;
       if (!next) {
         file.suspect();
         warnings.push_back("a scan has found a damaged cold file (" + next.error().message() +

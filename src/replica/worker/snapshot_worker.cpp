@@ -253,7 +253,7 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::ReadColdBytes& read) {
   auto bytes = file->read(read.offset, read.size);
   if (bytes && bytes->size() == read.size) {
     result.bytes = Payload(std::move(*bytes));
-  } else {
+  } else if (bytes || !bytes.error().is_shortage()) {
     found->second->suspect();
   }
   return result;

@@ -11,6 +11,8 @@
 #include "resp/errors.hpp"
 #include "resp/reply_writer.hpp"
 
+#include "storage/disk/open_files.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -96,6 +98,7 @@ void BusyResponder::look() {
 
 void BusyResponder::accept_waiting() {
   while (acceptor_.is_open() && undecided_.size() + passing_ < room_) {
+    if (!storage::make_room_for_connection(acceptor_.native_handle())) return;
     ErrorCode error;
     tcp::socket socket = acceptor_.accept(error);
     if (error) return;

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/disk/open_files.hpp"
+
 namespace holdfast::server {
 
 namespace {
@@ -14,7 +16,7 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // Files that are not clients: the log, snapshots, connections to peers and the standard streams,
 // with a margin.
 constexpr rlim_t kOtherFiles = 512;
-// Each cold file stays open, and so needs a descriptor. This many files hold 4 TiB.
+// Cold files stay open while descriptors suffice. This many files hold 4 TiB.
 constexpr rlim_t kColdFiles = 65'536;
 
 std::unexpected<std::string> listening_failed(const Address& address, const std::string& flag,
@@ -23,6 +25,8 @@ std::unexpected<std::string> listening_failed(const Address& address, const std:
 }
 
 std::string reason_of(const ErrorCode& error) {
+  if (error == asio::error::no_descriptors)
+    return "the limit of open files is reached; raise it with ulimit -n";
   return error == asio::error::address_in_use ? kPortInUse : error.message();
 }
 
@@ -84,6 +88,9 @@ void Listener::accept_all() {
 
 ErrorCode Listener::accept(int count_max) {
   for (int i = 0; i < count_max && acceptor_.is_open(); ++i) {
+    // After the first connection, it is not certain that another one waits.
+    if (!storage::make_room_for_connection(fd()))
+      return i == 0 ? ErrorCode(asio::error::no_descriptors) : ErrorCode();
     ErrorCode error;
     tcp::socket socket = acceptor_.accept(error);
     if (error == asio::error::would_block || error == asio::error::connection_aborted) break;
@@ -94,7 +101,7 @@ ErrorCode Listener::accept(int count_max) {
 }
 
 void Listener::pause(const ErrorCode& error) {
-  spdlog::warn("can't accept {}, trying again: {}", remote_, error.message());
+  spdlog::warn("can't accept {}, trying again: {}", remote_, reason_of(error));
   pause_.expires_after(kAcceptPause);
   pause_.async_wait([this](const ErrorCode& cancelled) {
     if (!cancelled) start();

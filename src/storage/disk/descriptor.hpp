@@ -17,6 +17,8 @@ class Descriptor {
   }
   int get() const { return fd_; }
   bool ok() const { return fd_ >= 0; }
+  // Somebody else closes the descriptor.
+  void release() { fd_ = -1; }
 
  private:
   int fd_;

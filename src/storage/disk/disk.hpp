@@ -21,6 +21,7 @@ struct IoError {
     kNotFound,
     kLocked,  // another process holds the lock; `detail` names it
     kOther,
+    kNoDescriptor,  // the limit of open files is reached; a later attempt may succeed
   };
 
   Kind kind = Kind::kOther;
@@ -28,6 +29,8 @@ struct IoError {
   std::string operation;  // "write", "fdatasync", …
   std::string detail;     // the error message of the operating system
 
+  // Whether the disk and the file are intact, and only space or a descriptor was lacking.
+  bool is_shortage() const { return kind == Kind::kNoSpace || kind == Kind::kNoDescriptor; }
   // "OPERATION PATH: DETAIL"
   std::string message() const;
 };
@@ -62,6 +65,9 @@ class File {
   // Disk::sync_dir(). An error is final: nobody knows what is on the disk then, and a second call
   // may succeed although the data was not written.
   [[nodiscard]] virtual IoResult<void> sync() = 0;
+  // Says that the file is not written or renamed any more. It gives back any space that the file
+  // system has reserved behind its end. If descriptors get short, it is closed between reads.
+  virtual void seal() {}
   // False if `path` certainly does not name this file any more, because the file or one of its
   // directories was deleted, moved or replaced.
   virtual bool is_at(const std::string& /*path*/) { return true; }

@@ -25,7 +25,8 @@ bool shrink_reserve(Disk& disk, const std::string& dir, std::uint64_t bytes,
 // Enlarges the file towards `bytes`, as far as the disk has room. Returns its size.
 IoResult<std::uint64_t> grow_reserve(Disk& disk, const std::string& dir, std::uint64_t bytes) {
   auto file = disk.open(reserve_path(dir), OpenMode::kWrite);
-  if (!file) file = disk.open(reserve_path(dir), OpenMode::kCreate);
+  if (!file && file.error().kind != IoError::Kind::kNoDescriptor)
+    file = disk.open(reserve_path(dir), OpenMode::kCreate);
   auto size = file ? (*file)->size() : std::unexpected(file.error());
   if (!size || *size >= bytes) return size;
   // The file system needs some of the free space for itself, so the first attempt may fail.
@@ -58,7 +59,9 @@ IoResult<void> DiskReserve::make() {
   if (state_ == State::kWhole || bytes_ == 0) return {};
   const bool is_inherited = state_ == State::kUnknown && reserve_size(*disk_, dir_) >= bytes_;
   const auto size = grow_reserve(*disk_, dir_, bytes_);
-  if (!size && size.error().kind != IoError::Kind::kNoSpace) {
+  if (!size && size.error().kind == IoError::Kind::kNoDescriptor)
+    return std::unexpected(size.error());
+  if (!size && !size.error().is_shortage()) {
     (void)disk_->remove(reserve_path(dir_));
     bytes_ = 0;
     return {};

@@ -34,8 +34,8 @@ class DiskReserve {
   DiskReserve(Disk& disk, const std::string& dir, std::uint64_t bytes_max);
 
   // Makes the reserve, or as much of it as fits. On a disk that was full, fails with kNoSpace until
-  // as much again is free: with less, the next few writes would need the reserve. After any other
-  // error, the node works without a reserve.
+  // as much again is free: with less, the next few writes would need the reserve. After an error
+  // that is no shortage, the node works without a reserve.
   [[nodiscard]] IoResult<void> make();
   // Counts the disk as full if it has less other space than half of the reserve, or if a snapshot
   // has borrowed from the reserve.

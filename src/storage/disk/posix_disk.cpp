@@ -13,14 +13,17 @@
 #include <cerrno>
 #include <climits>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
-#include "storage/disk/descriptor.hpp"
+#include "storage/disk/open_files.hpp"
 
 namespace holdfast::storage {
 namespace {
 
 constexpr std::size_t kShortReadBytesMax = 64 << 10;
+// A file may take this much more than its length for its last block and its extents.
+constexpr off_t kUsualOverheadBytes = 64 << 10;
 
 IoError::Kind kind_of(int error) {
   switch (error) {
@@ -37,14 +40,18 @@ IoError::Kind kind_of(int error) {
       return IoError::Kind::kExists;
     case ENOENT:
       return IoError::Kind::kNotFound;
+    case EMFILE:
+    case ENFILE:
+      return IoError::Kind::kNoDescriptor;
     default:
       return IoError::Kind::kOther;
   }
 }
 
 std::unexpected<IoError> failed(int error, const std::string& path, const char* operation) {
-  return std::unexpected(
-      IoError{kind_of(error), path, operation, std::generic_category().message(error)});
+  std::string detail = std::generic_category().message(error);
+  if (error == EMFILE) detail = "the limit of open files is reached";
+  return std::unexpected(IoError{kind_of(error), path, operation, std::move(detail)});
 }
 
 // Calls `operation`. If it finds the disk full, calls it again when all removed files are freed.
@@ -59,7 +66,7 @@ auto with_freed_space(Reclaimer& reclaimer, const Operation& operation) {
 class PosixFile final : public File {
  public:
   PosixFile(Descriptor fd, std::string path, Reclaimer& reclaimer)
-      : fd_(std::move(fd)), path_(std::move(path)), reclaimer_(reclaimer) {}
+      : fd_(std::move(fd), std::move(path)), reclaimer_(reclaimer) {}
 
   bool allows_threads() const override { return true; }
 
@@ -72,32 +79,46 @@ class PosixFile final : public File {
       size = std::min<std::size_t>(size, *end > offset ? *end - offset : 0);
     }
     std::string bytes;
-    int error = 0;
-    bytes.resize_and_overwrite(size, [&](char* to, std::size_t) {
-      std::size_t done = 0;
-      while (done < size) {
-        const auto n = ::pread(fd_.get(), to + done, size - done, as_off(offset + done));
-        if (n == 0) break;
-        if (n > 0) {
-          done += static_cast<std::size_t>(n);
-        } else if (errno != EINTR) {
-          error = errno;
-          break;
+    const auto done = call("read", [&](int fd) {
+      int error = 0;
+      bytes.resize_and_overwrite(size, [&](char* to, std::size_t) {
+        std::size_t filled = 0;
+        while (filled < size && error == 0) {
+          const auto n = ::pread(fd, to + filled, size - filled, as_off(offset + filled));
+          if (n == 0) break;
+          if (n > 0) {
+            filled += static_cast<std::size_t>(n);
+          } else if (errno != EINTR) {
+            error = errno;
+          }
         }
-      }
-      return done;
+        return filled;
+      });
+      return error;
     });
-    if (error != 0) return failed(error, path_, "read");
+    if (!done) return std::unexpected(done.error());
     return bytes;
   }
 
-  void expect_random_reads() override { ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_RANDOM); }
+  void expect_random_reads() override { advise(0, 0, POSIX_FADV_RANDOM); }
   void expect_read(std::uint64_t offset, std::size_t size) override {
-    ::posix_fadvise(fd_.get(), as_off(offset), as_off(size), POSIX_FADV_WILLNEED);
+    advise(offset, size, POSIX_FADV_WILLNEED);
   }
 
   IoResult<void> write_at(std::uint64_t offset, std::string_view bytes) override {
-    return with_freed_space(reclaimer_, [&] { return write_once(offset, bytes); });
+    const auto write_rest = [&](int fd) {
+      while (!bytes.empty()) {
+        const auto n = ::pwrite(fd, bytes.data(), bytes.size(), as_off(offset));
+        if (n >= 0) {
+          bytes.remove_prefix(static_cast<std::size_t>(n));
+          offset += static_cast<std::uint64_t>(n);
+        } else if (errno != EINTR) {
+          return errno;
+        }
+      }
+      return 0;
+    };
+    return with_freed_space(reclaimer_, [&] { return call("write", write_rest); });
   }
 
   IoResult<void> write_parts_at(std::uint64_t offset,
@@ -106,74 +127,84 @@ class PosixFile final : public File {
     for (const std::string_view part : parts.first(std::min<std::size_t>(parts.size(), IOV_MAX))) {
       places.push_back({const_cast<char*>(part.data()), part.size()});
     }
-    const auto n =
-        ::pwritev(fd_.get(), places.data(), static_cast<int>(places.size()), as_off(offset));
-    if (n < 0 && errno != EINTR && kind_of(errno) != IoError::Kind::kNoSpace)
-      return failed(errno, path_, "write");
+    std::size_t written = 0;
+    auto begun = call("write", [&](int fd) {
+      const auto n = ::pwritev(fd, places.data(), static_cast<int>(places.size()), as_off(offset));
+      written = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+      return n >= 0 || errno == EINTR ? 0 : errno;
+    });
+    if (!begun && begun.error().kind != IoError::Kind::kNoSpace) return begun;
     // The rest of a short write, or of one that has found the disk full.
-    auto written = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
     for (const std::string_view part : parts) {
       const std::size_t skipped = std::min(written, part.size());
-      if (auto done = write_at(offset + skipped, part.substr(skipped)); !done) return done;
-      offset += part.size();
       written -= skipped;
+      if (skipped < part.size()) {
+        if (auto done = write_at(offset + skipped, part.substr(skipped)); !done) return done;
+      }
+      offset += part.size();
     }
     return {};
   }
 
   IoResult<std::uint64_t> size() override {
     struct stat status {};
-    if (::fstat(fd_.get(), &status) != 0) return failed(errno, path_, "fstat");
+    const auto done = call("fstat", [&](int fd) { return error_of(::fstat(fd, &status)); });
+    if (!done) return std::unexpected(done.error());
     return static_cast<std::uint64_t>(status.st_size);
   }
 
   IoResult<void> allocate(std::uint64_t size) override {
-    return with_freed_space(reclaimer_, [&]() -> IoResult<void> {
+    const auto allocate_all = [&](int fd) {
       int error = 0;
       do {
-        error = ::posix_fallocate(fd_.get(), 0, as_off(size));
+        error = ::posix_fallocate(fd, 0, as_off(size));
       } while (error == EINTR);
-      if (error != 0) return failed(error, path_, "allocate");
-      return {};
-    });
+      return error;
+    };
+    return with_freed_space(reclaimer_, [&] { return call("allocate", allocate_all); });
   }
 
   IoResult<void> shrink(std::uint64_t size) override {
-    if (::ftruncate(fd_.get(), as_off(size)) != 0) return failed(errno, path_, "truncate");
-    return {};
+    return call("truncate", [&](int fd) { return error_of(::ftruncate(fd, as_off(size))); });
   }
 
   IoResult<void> sync() override {
-    if (::fdatasync(fd_.get()) != 0) return failed(errno, path_, "fdatasync");
-    return {};
+    return call("fdatasync", [](int fd) { return error_of(::fdatasync(fd)); });
   }
 
-  bool is_at(const std::string& path) override {
-    struct stat named {};
-    struct stat own {};
-    if (::stat(path.c_str(), &named) != 0) return errno != ENOENT && errno != ENOTDIR;
-    if (::fstat(fd_.get(), &own) != 0) return true;
-    return own.st_dev == named.st_dev && own.st_ino == named.st_ino;
+  // XFS reserves as much again behind the end of a growing file. It keeps that space while the file
+  // is open, and after a crash. The path is truncated, because the descriptor may be read-only.
+  void seal() override {
+    struct stat status {};
+    const char* path = fd_.path().c_str();
+    if (is_at(fd_.path()) && ::stat(path, &status) == 0 &&
+        status.st_blocks * S_BLKSIZE > status.st_size + kUsualOverheadBytes) {
+      std::ignore = ::truncate(path, status.st_size);
+    }
+    fd_.seal();
   }
+
+  bool is_at(const std::string& path) override { return fd_.is_at(path); }
 
  private:
   static off_t as_off(std::uint64_t offset) { return static_cast<off_t>(offset); }
+  static int error_of(int result) { return result == 0 ? 0 : errno; }
 
-  IoResult<void> write_once(std::uint64_t offset, std::string_view bytes) {
-    while (!bytes.empty()) {
-      const auto n = ::pwrite(fd_.get(), bytes.data(), bytes.size(), as_off(offset));
-      if (n >= 0) {
-        bytes.remove_prefix(static_cast<std::size_t>(n));
-        offset += static_cast<std::uint64_t>(n);
-      } else if (errno != EINTR) {
-        return failed(errno, path_, "write");
-      }
-    }
+  // Calls `use` with the descriptor. `use` must return zero or an errno.
+  template <class Use>
+  IoResult<void> call(const char* operation, const Use& use) {
+    const auto lease = fd_.lease();
+    if (!lease) return failed(lease.error(), fd_.path(), "open");
+    if (const int error = use(lease->get())) return failed(error, fd_.path(), operation);
     return {};
   }
 
-  Descriptor fd_;
-  std::string path_;
+  void advise(std::uint64_t offset, std::size_t size, int advice) {
+    if (const auto lease = fd_.lease())
+      ::posix_fadvise(lease->get(), as_off(offset), as_off(size), advice);
+  }
+
+  FileDescriptor fd_;
   Reclaimer& reclaimer_;
 };
 
@@ -205,7 +236,7 @@ void write_holder(int fd) {
 }  // namespace
 
 IoResult<std::unique_ptr<File>> PosixDisk::open(const std::string& path, OpenMode mode) {
-  int flags = O_CLOEXEC;
+  int flags = 0;
   switch (mode) {
     case OpenMode::kRead:
       flags |= O_RDONLY;
@@ -224,9 +255,9 @@ IoResult<std::unique_ptr<File>> PosixDisk::open(const std::string& path, OpenMod
       break;
   }
   return with_freed_space(reclaimer_, [&]() -> IoResult<std::unique_ptr<File>> {
-    Descriptor fd(::open(path.c_str(), flags, 0600));
-    if (!fd.ok()) return failed(errno, path, "open");
-    return std::make_unique<PosixFile>(std::move(fd), path, reclaimer_);
+    auto fd = open_descriptor(path, flags);
+    if (!fd) return failed(fd.error(), path, "open");
+    return std::make_unique<PosixFile>(std::move(*fd), path, reclaimer_);
   });
 }
 
@@ -244,16 +275,16 @@ IoResult<void> PosixDisk::remove_durably(const std::string& path) {
   // The open file keeps its disk space after the removal, so that it can be freed in steps. That
   // must not begin before the removal is durable: on a file system without a journal, a power loss
   // could bring back a shortened file. A file that can't be opened is removed as usual.
-  Descriptor file(::open(path.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  auto file = open_descriptor(path, O_RDWR | O_NOFOLLOW | O_NONBLOCK);
   struct stat status {};
-  if (!file.ok() || ::fstat(file.get(), &status) != 0 || !S_ISREG(status.st_mode))
+  if (!file || ::fstat(file->get(), &status) != 0 || !S_ISREG(status.st_mode))
     return Disk::remove_durably(path);
   const auto bytes = static_cast<std::uint64_t>(status.st_size);
   reclaimer_.announce(bytes);
   auto done = Disk::remove_durably(path);
   // A file that has another name (hard link) is still in use.
-  if (done && ::fstat(file.get(), &status) == 0 && status.st_nlink == 0) {
-    reclaimer_.free_space(std::move(file), bytes);
+  if (done && ::fstat(file->get(), &status) == 0 && status.st_nlink == 0) {
+    reclaimer_.free_space(std::move(*file), bytes);
   } else {
     reclaimer_.withdraw(bytes);
   }
@@ -261,8 +292,11 @@ IoResult<void> PosixDisk::remove_durably(const std::string& path) {
 }
 
 IoResult<std::vector<std::string>> PosixDisk::list(const std::string& dir) {
-  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(dir.c_str()), ::closedir);
+  auto fd = open_descriptor(dir, O_RDONLY | O_DIRECTORY);
+  if (!fd) return failed(fd.error(), dir, "list");
+  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(fd->get()), ::closedir);
   if (!stream) return failed(errno, dir, "list");
+  fd->release();
   std::vector<std::string> names;
   for (;;) {
     errno = 0;
@@ -282,21 +316,21 @@ IoResult<void> PosixDisk::make_dir(const std::string& path) {
 }
 
 IoResult<void> PosixDisk::sync_dir(const std::string& dir) {
-  const Descriptor fd(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd.ok()) return failed(errno, dir, "open");
-  if (::fsync(fd.get()) != 0) return failed(errno, dir, "fsync");
+  const auto fd = open_descriptor(dir, O_RDONLY | O_DIRECTORY);
+  if (!fd) return failed(fd.error(), dir, "open");
+  if (::fsync(fd->get()) != 0) return failed(errno, dir, "fsync");
   return {};
 }
 
 IoResult<std::unique_ptr<Lock>> PosixDisk::lock(const std::string& path) {
-  Descriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  if (!fd.ok()) return failed(errno, path, "open");
-  if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
+  auto fd = open_descriptor(path, O_RDWR | O_CREAT | O_NOFOLLOW);
+  if (!fd) return failed(fd.error(), path, "open");
+  if (::flock(fd->get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return failed(errno, path, "lock");
-    return std::unexpected(IoError{IoError::Kind::kLocked, path, "lock", holder_of(fd.get())});
+    return std::unexpected(IoError{IoError::Kind::kLocked, path, "lock", holder_of(fd->get())});
   }
-  write_holder(fd.get());
-  return std::make_unique<PosixLock>(std::move(fd));
+  write_holder(fd->get());
+  return std::make_unique<PosixLock>(std::move(*fd));
 }
 
 Disk::Space PosixDisk::space(const std::string& dir) {

@@ -1,5 +1,7 @@
 #include "storage/disk/reclaimer.hpp"
 
+#include <linux/magic.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -8,6 +10,8 @@
 #include <system_error>
 #include <tuple>
 #include <utility>
+
+#include "storage/disk/open_files.hpp"
 
 namespace holdfast::storage {
 namespace {
@@ -27,6 +31,15 @@ bool is_short_of_space(const Descriptor& file, std::uint64_t waiting) {
   return status.f_blocks != 0 && status.f_bavail / 4 < waiting / status.f_frsize;
 }
 
+// btrfs may report freed space only after its next commit, up to 30 seconds later. A commit delays
+// the log, so it is asked for only if the disk is getting full.
+void make_freed_space_visible(const Descriptor& file) {
+  struct statfs status {};
+  if (::fstatfs(file.get(), &status) != 0) return;
+  const bool is_btrfs = static_cast<std::uint32_t>(status.f_type) == BTRFS_SUPER_MAGIC;
+  if (is_btrfs && status.f_bavail < status.f_blocks / 4) ::syncfs(file.get());
+}
+
 }  // namespace
 
 void Reclaimer::announce(std::uint64_t bytes) {
@@ -42,7 +55,7 @@ void Reclaimer::withdraw(std::uint64_t bytes) {
 
 void Reclaimer::free_space(Descriptor file, std::uint64_t bytes) {
   Removed removed{std::move(file), bytes};
-  if (bytes > kFreedAtOnceMax) {
+  if (bytes > kFreedAtOnceMax && !is_scarce(removed.file)) {
     const std::lock_guard lock(mutex_);
     if (waiting_.size() < kFilesMax && has_thread()) {
       waiting_.push_back(std::move(removed));
@@ -52,6 +65,7 @@ void Reclaimer::free_space(Descriptor file, std::uint64_t bytes) {
   }
   // A close is not enough: XFS then frees the space later, and others may have the file open.
   std::ignore = ::ftruncate(removed.file.get(), 0);
+  make_freed_space_visible(removed.file);
   withdraw(bytes);
 }
 
@@ -92,7 +106,10 @@ void Reclaimer::run(const std::stop_token& stop) {
       const bool is_urgent = is_awaited || is_short_of_space(removed->file, waiting);
       const auto step = kStepBytes * std::max<std::uint64_t>(1, waiting / kBytesOfSmallSteps);
       const bool goes_on = shrink(*removed, is_urgent ? before : step);
-      if (!goes_on) removed.reset();
+      if (!goes_on) {
+        make_freed_space_visible(removed->file);
+        removed.reset();
+      }
       lock.lock();
       bytes_ -= before - (goes_on ? removed->bytes : 0);
       changed_.notify_all();

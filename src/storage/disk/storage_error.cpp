@@ -12,6 +12,8 @@ std::string_view advice(IoError::Kind kind) {
              "folder.";
     case IoError::Kind::kNoSpace:
       return "Free some space on its file system.";
+    case IoError::Kind::kNoDescriptor:
+      return "Raise that limit with ulimit -n.";
     case IoError::Kind::kIo:
       return "Check the disk.";
     case IoError::Kind::kExists:

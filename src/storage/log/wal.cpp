@@ -185,7 +185,10 @@ IoResult<void> Wal::sync() {
   if (auto done = do_chores(chores_allowed()); !done) return done;
   if (queued_.empty()) check_space();
   auto written = write_queued();
-  const auto lacks_space = [&] { return !written && !failure_ && room_ != DiskRoom::kLost; };
+  const auto lacks_space = [&] {
+    const bool lacks_descriptor = !written && written.error().kind == IoError::Kind::kNoDescriptor;
+    return !written && !failure_ && !lacks_descriptor && room_ != DiskRoom::kLost;
+  };
   if (lacks_space() && count_unneeded() > 0) {
     if (auto done = drop_unneeded(kUrgentChores); !done) return done;
     written = write_queued();
@@ -516,7 +519,7 @@ IoResult<void> Wal::drop_unneeded(std::size_t count_max) {
     const auto path = segment_path(segments_.front().sequence);
     if (const auto removed = spares_.retire(path); !removed) {
       // On some file systems, such as btrfs, a removal needs space. The next call tries it again.
-      if (removed.error().kind == IoError::Kind::kNoSpace) return {};
+      if (removed.error().is_shortage()) return {};
       return fail_unless_passing(removed.error());
     }
     segments_.pop_front();
@@ -532,7 +535,7 @@ std::unexpected<IoError> Wal::fail(const IoError& error) {
 
 std::unexpected<IoError> Wal::fail_unless_passing(const IoError& error) {
   const bool is_lost = error.kind == IoError::Kind::kNotFound && !check_files();
-  if (is_lost || error.kind == IoError::Kind::kNoSpace) return std::unexpected(error);
+  if (is_lost || error.is_shortage()) return std::unexpected(error);
   return fail(error);
 }
 

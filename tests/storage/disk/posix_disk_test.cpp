@@ -143,6 +143,15 @@ TEST_F(PosixDiskTest, LargeFileRemovedDurably_IsFreedInSteps) {
   EXPECT_GE(seen.size(), 4u);
 }
 
+TEST_F(PosixDiskTest, LargeFileIsBeingFreed_ItsRestIsCountedAtEveryMoment) {
+  const LargeFile large(disk_, dir_ + "/file");
+  ASSERT_TRUE(disk_.remove_durably(dir_ + "/file"));
+  for (std::uint64_t freeing = 1; freeing > 0;) {
+    freeing = disk_.space(dir_).freeing;
+    ASSERT_GE(freeing, large.bytes());
+  }
+}
+
 // Fails if remove() keeps the file open to free its space later. On a full disk, each attempt to
 // create a segment would then fail, because the space of the previous attempt is not free yet.
 TEST_F(PosixDiskTest, LargeFileRemovedAtOnce_IsNotKeptOpen) {
