@@ -28,6 +28,12 @@ kv::StateMachine first_state(InitialState& initial, kv::Limits limits) {
   return initial.state ? std::move(*initial.state) : kv::StateMachine(limits);
 }
 
+ColdRepair::Room room_for_repairs(const CoolingPlanner& cooling) {
+  if (!cooling.is_behind()) return ColdRepair::Room::kAmple;
+  const bool cools = cooling.can_cool() && !cooling.is_braked();
+  return cools ? ColdRepair::Room::kShort : ColdRepair::Room::kNone;
+}
+
 }  // namespace
 
 Replica::State::State(Config c, raft::Restored restored, InitialState initial, std::uint64_t nonce,
@@ -46,10 +52,10 @@ Replica::State::State(Config c, raft::Restored restored, InitialState initial, s
       cooling(config, nonce, machine, output, initial.loaded_values, initial.cold_files),
       repair(config, core, machine, output, initial.loaded_values),
       state_check(config.raft.id, initial.doubt, machine.applied_index()),
-      now(start),
-      was_added(core.votes_from().index) {
+      now(start) {
   CHECK(machine.applied_index() == core.snapshot().index);
-  is_joining = find_out_whether_joining();
+  // The previous process may have known more to be committed than its log says, and have served.
+  is_joining = !has_joined_at(core.log().last_index());
   if (loaded != nullptr) loaded->set_disk_wait(config.disk_wait);
   core.log_commits();
   if (initial.has_cooled) snapshots.renew();  // otherwise each start would write the values again
@@ -116,6 +122,7 @@ void Replica::State::step_tiering() {
   if (cooling.is_braked() && cooling.holds_entries()) extend_requests(now);
   snapshots.maker().set_awaited(cooling.is_braked());
   snapshots.set_disk_bytes(disk_bytes.now - std::min(disk_bytes.now, cooling.claimed_disk_bytes()));
+  if (cooling.is_active()) repair.set_room(room_for_repairs(cooling), cooling.ahead_bytes());
   load_limits.has_cold_values = cooling.has_cold_values();
   load_limits.ahead_bytes = cooling.ahead_bytes();
   if (loaded != nullptr) load_limits.reading_bytes = loaded->reading_bytes();
@@ -174,7 +181,7 @@ std::optional<std::uint64_t> Replica::State::admit_locally(const kv::Call& read,
 }
 
 void Replica::State::notice_membership() {
-  is_joining = find_out_whether_joining();
+  if (is_joining) is_joining = !has_joined_at(core.commit_index());
   // After a truncation of the log, another membership may have the same index.
   const Index index = core.membership_index();
   if (membership_reported == core.membership() && membership_index_reported == index) return;
@@ -185,11 +192,15 @@ void Replica::State::notice_membership() {
 // A node that is added does not serve clients before it is a full member. Operators often replace
 // one machine after another, and continue when the last one serves. The cluster could lose its
 // majority if they continued earlier.
-bool Replica::State::find_out_whether_joining() const {
-  const raft::Membership& membership = core.membership_at(core.commit_index());
-  const raft::Member* self = membership.find(core.id());
-  if (self == nullptr) return was_added && membership.members.empty();
-  return !self->voted && (self->votes || self->joins);
+//
+// The entries before HardState::votes_from say nothing: their memberships lack this node, or have
+// an earlier node with its id. A node joins only once, so a learner that is promoted keeps serving.
+bool Replica::State::has_joined_at(Index index) const {
+  const Index added_at = core.votes_from().index;
+  if (!added_at) return true;
+  if (index < added_at) return false;
+  const raft::Member* self = core.membership_at(index).find(core.id());
+  return self == nullptr || self->voted || !(self->votes || self->joins);
 }
 
 // The reply to every request while this node can't serve clients.
@@ -383,8 +394,7 @@ bool Replica::State::apply(const raft::Committed& next) {
 }
 
 void Replica::State::read_entries(RequestKey key, const EntriesRequest& request) {
-  // A node that has once joined counts as joining after a restart, until a leader tells it what is
-  // committed. Its log can be saved all the same.
+  // The log of a node that is still joining can be saved all the same.
   const bool needs_only_log = request.after && !state_check.may_be_wrong();
   if (!needs_only_log && refuses(key, refuse_all())) return;
   const std::uint64_t unix_ms =

@@ -34,7 +34,7 @@ struct Replica::State {
 
   void notice_leader();
   void notice_membership();
-  bool find_out_whether_joining() const;
+  bool has_joined_at(Index index) const;
   std::optional<kv::Reply> refuse_all() const;
   std::optional<kv::Reply> refuse_wrong_data() const;
   void withhold_wrong_data(std::vector<Completion>& completions);
@@ -138,7 +138,6 @@ struct Replica::State {
   std::optional<raft::Membership> membership_reported;  // the last Output::membership
   Index membership_index_reported;
   std::map<NodeId, Instant> alive_at;          // when the last wire::Alive of each peer was read
-  const bool was_added;                        // to a cluster that existed before this node
   bool is_joining = false;                     // this node was added, but is no full member yet
   std::vector<raft::Committed> committed;      // not applied yet
   std::optional<raft::LoadEntries> next_load;  // waits until `committed` is empty

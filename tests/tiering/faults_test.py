@@ -4,7 +4,6 @@ import shutil
 
 import pytest
 
-from admin.chores import await_equal_digests
 from harness import Cluster, wait_until
 from harness.marks import not_in, shapeless
 from tiering.values import (SMALL, await_figure, cold_files, figure, flip_bit_in, load, mount_tmpfs, value_of,
@@ -47,11 +46,6 @@ def await_all_values(node, numbers=KEYS):
         return not wrong
 
     wait_until(f"all values are readable at {node}", are_right)
-
-
-def await_joined(cluster, node):
-    await_equal_digests(cluster)  # until then, the node may go by an old list of members, in which it still votes
-    node.await_answer("EXISTS", "k0")
 
 
 @not_in("single", "follower", "moving", reason="only this shape cools")
@@ -137,7 +131,7 @@ class TestTransfers:
         arrived = {path: path.stat().st_mtime_ns for path in cold_files(node)}
         node.start()
         load(leader, range(len(MANY), len(MANY) + 1000))
-        await_joined(cluster, node)
+        node.await_answer("EXISTS", "k0")
         assert wrong_among(node, range(len(MANY) + 1000)) == {}
         kept = [path for path in arrived if path.exists()]
         assert kept and all(path.stat().st_mtime_ns == arrived[path] for path in kept)
@@ -154,7 +148,7 @@ class TestTransfers:
         node.kill()
         node.wrapper = []
         node.start()
-        await_joined(cluster, node)
+        node.await_answer("EXISTS", "k0")
         assert wrong_among(node, range(6000)) == {}
 
     def test_LaggingFollowerHasNoRoomForBothCopies_ItDeletesItsOldFiles(self, holdfast, cleanup):

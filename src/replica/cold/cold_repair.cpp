@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "kv/core/text.hpp"
@@ -12,7 +13,6 @@ namespace {
 
 constexpr std::size_t kDamagedKeysMax = 1 << 16;  // the others are found again later
 constexpr std::size_t kValuesAskedAtOnce = 64;
-constexpr std::uint64_t kValueBytesAskedAtOnce = 8 << 20;
 constexpr Duration kHaltRetryPause = std::chrono::milliseconds(50);
 constexpr Duration kDamageLogPause = std::chrono::seconds(10);
 
@@ -30,26 +30,30 @@ bool ColdRepair::is_halted_for_long(Instant now) const {
 }
 
 void ColdRepair::step(Instant now) {
+  donor_.step();
   if (loaded_ == nullptr) return;
   take_damage(now);
   std::erase_if(halted_peers_, [&](const auto& peer) { return halts_end_[peer.first] <= now; });
   if (is_halted_for_long(now)) escalate_halt(now);
-  if (damaged_.empty() || now < ask_at_) return;
-  ask_at_ = now + config_.resend_interval;
-  std::erase_if(damaged_, [&](const auto& value) {
-    return !machine_.cooler().is_in_doubt(value.first, value.second);
-  });
-  std::uint64_t bytes = 0;
-  for (std::size_t left = std::min(damaged_.size(), kValuesAskedAtOnce);
-       left > 0 && bytes < kValueBytesAskedAtOnce; --left) {
-    ask_for_next();
-    bytes += damaged_.at(last_asked_).weight;
+  if (damaged_.empty()) return;
+  const bool begins_round = now >= ask_at_;
+  if (begins_round) {
+    ask_at_ = now + config_.resend_interval;
+    asked_.clear();
+    std::erase_if(damaged_, [&](const auto& value) {
+      return !machine_.cooler().is_in_doubt(value.first, value.second);
+    });
   }
+  if (room_ == Room::kAmple || (begins_round && (room_ == Room::kShort || halt_))) ask_for_more();
 }
 
 void ColdRepair::take_damage(Instant now) {
   for (kv::DamagedValue& value : loaded_->take_damage()) {
     if (damaged_.size() >= kDamagedKeysMax && !halt_) break;
+    if (!machine_.cooler().is_in_doubt(value.key, value.summary)) {
+      log_passing_failure(now, value);
+      continue;
+    }
     if (damaged_.empty()) ask_at_ = now;
     if (!damaged_.insert_or_assign(value.key, value.summary).second || now < log_at_) continue;
     log_at_ = now + kDamageLogPause;
@@ -61,15 +65,32 @@ void ColdRepair::take_damage(Instant now) {
   }
 }
 
-void ColdRepair::ask_for_next() {
+// The file is intact, or the key has got another value meanwhile.
+void ColdRepair::log_passing_failure(Instant now, const kv::DamagedValue& value) {
+  if (now < warn_at_) return;
+  warn_at_ = now + kDamageLogPause;
+  output_.warnings.push_back(fmt::format("a read of the key '{}' has failed ({})",
+                                         kv::printable(value.key, 128), value.reason));
+}
+
+void ColdRepair::ask_for_more() {
+  if (asked_.size() >= std::min(damaged_.size(), kValuesAskedAtOnce)) return;
+  std::uint64_t bytes = 0;
+  for (const std::uint64_t weight : asked_ | std::views::values) bytes += weight;
   auto next = damaged_.upper_bound(last_asked_);
-  if (next == damaged_.end()) next = damaged_.begin();
-  const auto& [key, summary] = *next;
-  last_asked_ = key;
-  const wire::ValueRequest request{Payload(key), summary.digest, summary.weight, summary.count,
-                                   std::to_underlying(kv::Type{summary.type})};
-  for (const raft::Member& member : core_.membership().members) {
-    if (member.id != core_.id()) output_.messages.push_back({member.id, request});
+  for (; asked_.size() < std::min(damaged_.size(), kValuesAskedAtOnce); ++next) {
+    if (next == damaged_.end()) next = damaged_.begin();
+    const auto& [key, summary] = *next;
+    if (asked_.contains(key)) continue;
+    bytes += summary.weight;
+    if (bytes > window_bytes_ && !asked_.empty()) return;
+    asked_[key] = summary.weight;
+    last_asked_ = key;
+    const wire::ValueRequest request{Payload(key), summary.digest, summary.weight, summary.count,
+                                     std::to_underlying(kv::Type{summary.type})};
+    for (const raft::Member& member : core_.membership().members) {
+      if (member.id != core_.id()) output_.messages.push_back({member.id, request});
+    }
   }
 }
 
@@ -96,13 +117,7 @@ void ColdRepair::escalate_halt(Instant now) {
 }
 
 void ColdRepair::receive(NodeId from, const wire::ValueRequest& request) {
-  if (!core_.membership().contains(from) || request.type >= kv::kTypeCount) return;
-  const kv::ValueSummary summary{
-      request.digest, static_cast<std::uint32_t>(request.weight),
-      static_cast<std::uint32_t>(request.count) & kv::ValueSummary::kCountMax,
-      static_cast<kv::Type>(request.type)};
-  if (auto record = machine_.cooler().find_record(request.key.view(), summary))
-    output_.messages.push_back({from, wire::ValueCopy{request.key, Payload(std::move(*record))}});
+  if (core_.membership().contains(from)) donor_.receive(from, request);
 }
 
 // The copy need not be trusted, because it must match the digest in this node's stub.
@@ -110,11 +125,10 @@ void ColdRepair::receive(Instant now, const wire::ValueCopy& copy) {
   const auto value = damaged_.find(copy.key.view());
   if (value == damaged_.end()) return;
   if (!machine_.cooler().repair(value->first, value->second, copy.record.view())) return;
+  asked_.erase(value->first);
   damaged_.erase(value);
   ++repaired_;
   if (halt_) halt_->retry_at = now;
-  // Each answer makes room for another request.
-  if (damaged_.upper_bound(last_asked_) != damaged_.end()) ask_for_next();
 }
 
 void ColdRepair::receive(Instant now, NodeId from, const wire::Report& report) {
@@ -128,6 +142,7 @@ void ColdRepair::add_to(wire::Report& report, Instant now, bool is_complete) con
 }
 
 Instant ColdRepair::next_deadline() const {
+  if (donor_.wants_turn()) return Instant();
   return damaged_.empty() ? Instant::max() : ask_at_;
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "raft/core.hpp"
+#include "replica/cold/value_donor.hpp"
 #include "replica/core/output.hpp"
 
 namespace holdfast::replica {
@@ -19,6 +20,13 @@ namespace holdfast::replica {
 // transfers its leadership.
 class ColdRepair {
  public:
+  // How much memory there is for repaired values, which stay in memory until they are cooled.
+  enum class Room : std::uint8_t {
+    kAmple,  // each answer makes room for another request
+    kShort,  // cooling is behind, so only a few values are asked for in each resend_interval
+    kNone,   // cooling has stopped, so values are asked for only during a halt
+  };
+
   // The references must outlive this object. `loaded` may be null.
   ColdRepair(const Config& config, raft::Core& core, kv::StateMachine& machine, Output& output,
              std::shared_ptr<kv::LoadedValues> loaded)
@@ -26,16 +34,24 @@ class ColdRepair {
         core_(core),
         machine_(machine),
         output_(output),
-        loaded_(std::move(loaded)) {}
+        loaded_(std::move(loaded)),
+        donor_(machine, output) {}
 
   // Must be called after each attempt to apply an entry, and when the state was replaced.
   void note_halt(Instant now);
   bool is_halted() const { return halt_.has_value(); }
   // The next attempt to apply an entry must wait until this time.
   Instant retry_at() const { return halt_ ? halt_->retry_at : Instant(); }
-  bool is_idle() const { return damaged_.empty() && halted_peers_.empty() && !halt_; }
+  bool is_idle() const {
+    return damaged_.empty() && halted_peers_.empty() && !halt_ && donor_.is_idle();
+  }
   bool has_damage() const { return !damaged_.empty(); }
 
+  // The values that are asked for at once may total `window_bytes`, or be a single one.
+  void set_room(Room room, std::uint64_t window_bytes) {
+    room_ = room;
+    window_bytes_ = window_bytes;
+  }
   // To be called in each turn in which the node has its keys.
   void step(Instant now);
   void receive(NodeId from, const wire::ValueRequest& request);
@@ -56,7 +72,8 @@ class ColdRepair {
   };
 
   void take_damage(Instant now);
-  void ask_for_next();
+  void log_passing_failure(Instant now, const kv::DamagedValue& value);
+  void ask_for_more();
   void escalate_halt(Instant now);
   bool is_halted_for_long(Instant now) const;
 
@@ -65,10 +82,16 @@ class ColdRepair {
   kv::StateMachine& machine_;
   Output& output_;
   std::shared_ptr<kv::LoadedValues> loaded_;
+  ValueDonor donor_;
   std::map<std::string, kv::ValueSummary, std::less<>> damaged_;  // by key
   std::string last_asked_;  // the requests cycle through the keys of damaged_
-  Instant ask_at_;
-  Instant log_at_;  // no further damage is logged before this time
+  // The weights of the values that were asked for since the last round began, and have not arrived.
+  std::map<std::string, std::uint64_t, std::less<>> asked_;
+  Room room_ = Room::kAmple;
+  std::uint64_t window_bytes_ = 8 << 20;
+  Instant ask_at_;   // when the next round begins
+  Instant log_at_;   // no further damage is logged before this time
+  Instant warn_at_;  // the same for failures that are no damage
   std::uint64_t repaired_ = 0;
   std::optional<Halt> halt_;
   std::map<NodeId, Index> halted_peers_;

@@ -152,6 +152,12 @@ void CoolingPlanner::tidy(Instant now) {
       .kept_free_bytes = brake_.kept_free_bytes()});
 }
 
+bool CoolingPlanner::is_behind() const {
+  const std::uint64_t maxmemory = limits_.maxmemory;
+  return maxmemory != 0 && heap_bytes_ > maxmemory - maxmemory / 16 &&
+         machine_.cold_totals().coolable_memory > maxmemory / 32;
+}
+
 ColdPressure CoolingPlanner::pressure() const {
   if (!is_active() || limits_.maxmemory == 0) return ColdPressure::kNone;
   if (can_cool() && !situation_.is_disk_full)

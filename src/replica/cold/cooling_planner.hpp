@@ -64,6 +64,8 @@ class CoolingPlanner {
   bool has_cold_values() const { return has_cold_values_; }
   std::uint64_t ahead_bytes() const;
   bool can_cool() const { return failure_.empty(); }
+  // Whether the heap is nearly full, and cooling could change that.
+  bool is_behind() const;
   ColdPressure pressure() const;
   std::uint64_t window_work() const;  // see ColdWindow
   bool is_braked() const { return is_braked_; }
