@@ -156,7 +156,8 @@ struct Options {
   std::uint64_t chosen_maxmemory() const { return default_memory_limit == 0 ? maxmemory : 0; }
   // Whether tiering cools values although the memory has room, as it does only in tests.
   bool cools_eagerly() const {
-    return cools_at_once || replica.tiering.eagerness != replica::TieringConfig::Eagerness::kUnderPressure;
+    return cools_at_once ||
+           replica.tiering.eagerness != replica::TieringConfig::Eagerness::kUnderPressure;
   }
   // The memory that all clients together may take. Zero means no limit.
   std::uint64_t client_bytes_max() const {

@@ -298,7 +298,8 @@ class Examination {
       add("disk_low", kWarning, id,
           fmt::format("The disk of node {} is nearly full: {} of {} are free.", id.value(),
                       size_text(space.free_bytes), size_text(space.size_bytes)),
-          "Free space or enlarge the disk, before the node has to refuse writes." + set_aside_advice(space));
+          "Free space or enlarge the disk, before the node has to refuse writes." +
+              set_aside_advice(space));
     }
     if (space.sync_us < kSlowSyncUs && space.syncing_ms < kHangingSyncMs) return;
     add("disk_slow", kWarning, id,
@@ -504,7 +505,9 @@ int beyond_majority(const View& view, const std::function<bool(const Member&)>& 
 int spare_voters(const View& view) {
   const auto is_fit = [](const Member& member) {
     return has_room(member) &&
-           (!member.facts || (member.facts->raft.has_majority && member.facts->raft.is_caught_up && !has_stopped_applying(*member.facts) && !member.facts->indexes.is_rebuilding));
+           (!member.facts ||
+            (member.facts->raft.has_majority && member.facts->raft.is_caught_up &&
+             !has_stopped_applying(*member.facts) && !member.facts->indexes.is_rebuilding));
   };
   return serves(view) ? std::max(beyond_majority(view, is_fit), 0) : 0;
 }

@@ -42,7 +42,8 @@ inline constexpr auto kCheckNames =
                                      "index_memory", "lost_files",      "old_shard",
                                      "lease_lost",   "audit_log",       "index_backlog",
                                      "working_set",  "cold_reads_slow", "disk_room",
-                                     "wrong_data",   "jobs_waiting", "cold_damage", "no_room", "cooling", "large_collections"});
+                                     "wrong_data",   "jobs_waiting",    "cold_damage",
+                                     "no_room",      "cooling",         "large_collections"});
 
 // Returns the problems of the view's own Raft cluster (one shard), the critical ones first.
 std::vector<Problem> examine_cluster(const View& view);

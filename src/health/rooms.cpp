@@ -55,12 +55,12 @@ std::optional<Problem> limit_problem(const View& view, const Facts& facts) {
                         node.value());
     advice = "Delete those files, enlarge the disk, or delete keys." + set_aside_advice(disk);
   }
-  return Problem{
-      "disk_room", is_full ? Problem::Severity::kCritical : Problem::Severity::kWarning, node,
-      fmt::format("The data takes {}, and may take {}{}. {}", size_text(tiering.data_bytes),
-                  size_text(tiering.data_bytes_max), cause,
-                  is_full ? "Writes get OOM." : "Writes will soon get OOM."),
-      std::move(advice)};
+  return Problem{"disk_room", is_full ? Problem::Severity::kCritical : Problem::Severity::kWarning,
+                 node,
+                 fmt::format("The data takes {}, and may take {}{}. {}",
+                             size_text(tiering.data_bytes), size_text(tiering.data_bytes_max),
+                             cause, is_full ? "Writes get OOM." : "Writes will soon get OOM."),
+                 std::move(advice)};
 }
 
 // A member with about as much room as the limit allows needs no warning of its own, because the

@@ -46,7 +46,8 @@ Condition caught_up_condition(const View& view, const Facts& facts) {
   if (facts.raft.is_caught_up) return {"caught_up", ""};
   if (tiering.halted_at != 0) {
     return {"caught_up",
-            fmt::format("it has halted at log entry {}, which needs a damaged cold value", tiering.halted_at),
+            fmt::format("it has halted at log entry {}, which needs a damaged cold value",
+                        tiering.halted_at),
             view.members.size() == 1};
   }
   if (tiering.is_stalled)

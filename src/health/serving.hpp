@@ -30,7 +30,8 @@ std::string refusal_at(const View& view, const Facts& member);
 // Whether any member would answer a read.
 bool serves(const View& view);
 
-// Whether a damaged cold value, or a disk that takes no values, keeps the node from applying its log.
+// Whether a damaged cold value, or a disk that takes no values, keeps the node from applying its
+// log.
 inline bool has_stopped_applying(const Facts& facts) {
   return facts.tiering.halted_at != 0 || facts.tiering.is_stalled;
 }

@@ -146,7 +146,8 @@ void HealthCollector::end_turn(Instant now) {
   if (view.own().tiering.is_on) tiering_.log_rooms(view);
   if (view.own().shard == 0) return;
   health::ShardHealth shard = health::judge_cluster(view);
-  if (auto obstacle = health::obstacle_to_tiering(view)) shard.tiering_obstacle = std::move(obstacle->text);
+  if (auto obstacle = health::obstacle_to_tiering(view))
+    shard.tiering_obstacle = std::move(obstacle->text);
   node_.shard_health = health::encode(shard);
 }
 

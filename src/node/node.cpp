@@ -40,7 +40,8 @@ Node::Node(Options& options, Start start, Environment& environment)
       identity_(node_, shutdown_, start),
       put_back_(node_, start),
       founder_(node_, identity_, start),
-      declared_settings_(node_, start.initial.log_changes_users, [this] { return health_.view(); }) {
+      declared_settings_(node_, start.initial.log_changes_users,
+                         [this] { return health_.view(); }) {
   services_.change_options = std::bind_front(&Node::change_options, this);
   if (options.sentinel_listen) {
     sentinel_.emplace(node_, frontend::DataPort{settings_, for_clients_}, cross_node_.questions);

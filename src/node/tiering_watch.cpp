@@ -49,11 +49,13 @@ std::uint64_t coolable_memory(const kv::StateMachine& machine, bool samples) {
     const kv::Keyspace& keyspace = machine.keyspace(database.number);
     const std::uint64_t bytes = keyspace.tables().totals().tierable_memory;
     if (bytes == 0) continue;
-    const kv::ColdRule rule = kv::ColdRule::with_indexes(machine.index_definitions(), database.number, machine.rules());
+    const kv::ColdRule rule =
+        kv::ColdRule::with_indexes(machine.index_definitions(), database.number, machine.rules());
     if (rule.indexed_prefixes.empty()) {
       sum += bytes;
     } else if (samples) {
-      sum += static_cast<std::uint64_t>(static_cast<double>(bytes) * unindexed_share(keyspace, rule));
+      sum +=
+          static_cast<std::uint64_t>(static_cast<double>(bytes) * unindexed_share(keyspace, rule));
     }
   }
   return sum;

@@ -122,12 +122,19 @@ std::vector<Fault> faults_of_one_node() {
       {"cooling",
        [](Member&, Facts& f) {
          f.raft.is_caught_up = false;
-         f.tiering = {.is_on = true, .pinned_bytes = 9, .pinned_bytes_max = 8, .cooling_failure = "no space", .is_stalled = true};
+         f.tiering = {.is_on = true,
+                      .pinned_bytes = 9,
+                      .pinned_bytes_max = 8,
+                      .cooling_failure = "no space",
+                      .is_stalled = true};
        },
        "to its disk: no space. Its memory is full, so it applies no log entries"},
       {"large_collections",
        [](Member&, Facts& f) {
-         f.tiering = {.is_on = true, .pinned_bytes = kGiB, .pinned_bytes_max = 4 * kGiB, .large_collection_bytes = 3 * kGiB};
+         f.tiering = {.is_on = true,
+                      .pinned_bytes = kGiB,
+                      .pinned_bytes_max = 4 * kGiB,
+                      .large_collection_bytes = 3 * kGiB};
        },
        "Collections that take 3.0 GiB"},
       {"working_set",

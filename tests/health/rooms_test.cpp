@@ -28,13 +28,17 @@ class MemberRooms : public testing::Test {
                      .room = {80 * kGb, 80 * kGb},
                      .limiting_node = NodeId(2)};
     for (std::uint64_t id = 1; id <= 3; ++id) {
-      view_.members.push_back(
-          {.id = NodeId(id), .address = "n" + std::to_string(id) + ":1", .is_up = true, .facts = facts});
+      view_.members.push_back({.id = NodeId(id),
+                               .address = "n" + std::to_string(id) + ":1",
+                               .is_up = true,
+                               .facts = facts});
     }
   }
 
   Facts& facts(std::size_t node) { return *view_.members.at(node - 1).facts; }
-  std::vector<Problem> problems() const { return judge(decode_view(encode(view_)).value()).problems; }
+  std::vector<Problem> problems() const {
+    return judge(decode_view(encode(view_)).value()).problems;
+  }
   Problem only_problem() const {
     const std::vector<Problem> all = problems();
     EXPECT_EQ(all.size(), 1U);
@@ -104,10 +108,14 @@ TEST_F(MemberRooms, DamagedValues_TheRemedyDependsOnPeers) {
 TEST_F(MemberRooms, TurningOn_ACacheNeedsMoreHeadroomThanAnotherStore) {
   EXPECT_EQ(obstacle({28 * kGb, 80 * kGb, false}), "");
   EXPECT_EQ(obstacle({26 * kGb, 70 * kGb, true}), "");
-  EXPECT_THAT(obstacle({29 * kGb, kGb, false}), AllOf(HasSubstr("memory of node 1"), HasSubstr("OOM")));
-  EXPECT_THAT(obstacle({27 * kGb, kGb, true}), AllOf(HasSubstr("memory of node 1"), HasSubstr("evicted")));
-  EXPECT_THAT(obstacle({kGb, 81 * kGb, false}), AllOf(HasSubstr("disk of node 1"), HasSubstr("OOM")));
-  EXPECT_THAT(obstacle({kGb, 71 * kGb, true}), AllOf(HasSubstr("disk of node 1"), HasSubstr("evicted")));
+  EXPECT_THAT(obstacle({29 * kGb, kGb, false}),
+              AllOf(HasSubstr("memory of node 1"), HasSubstr("OOM")));
+  EXPECT_THAT(obstacle({27 * kGb, kGb, true}),
+              AllOf(HasSubstr("memory of node 1"), HasSubstr("evicted")));
+  EXPECT_THAT(obstacle({kGb, 81 * kGb, false}),
+              AllOf(HasSubstr("disk of node 1"), HasSubstr("OOM")));
+  EXPECT_THAT(obstacle({kGb, 71 * kGb, true}),
+              AllOf(HasSubstr("disk of node 1"), HasSubstr("evicted")));
 }
 
 TEST_F(MemberRooms, TurningOn_MembersThatAreDownAndOtherShardsCount) {
@@ -117,7 +125,8 @@ TEST_F(MemberRooms, TurningOn_MembersThatAreDownAndOtherShardsCount) {
   EXPECT_THAT(obstacle({}), HasSubstr("node 3 has no limit of memory"));
   view_.members[2].facts.reset();
   EXPECT_FALSE(obstacle_to_tiering(view_).value().is_certain);
-  const ShardHealth shard{.shard = 2, .nodes = {{.id = NodeId(1)}}, .tiering_obstacle = "it is full"};
+  const ShardHealth shard{
+      .shard = 2, .nodes = {{.id = NodeId(1)}}, .tiering_obstacle = "it is full"};
   view_.other_shards = {decode_shard_health(encode(shard)).value()};
   EXPECT_EQ(obstacle_to_tiering(view_).value().text, "in shard 2, it is full");
 }

@@ -145,7 +145,9 @@ TEST_F(StoreVerdict, ReportIsShortenedOrOfALaterVersion_IsRefusedOrRead) {
   const std::string bytes = encode(shard);
   const std::size_t size_in_seventh_release = bytes.size() - sizeof(std::uint32_t);
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_EQ(decode_shard_health(bytes.substr(0, size)).has_value(), size == size_in_seventh_release) << size;
+    EXPECT_EQ(decode_shard_health(bytes.substr(0, size)).has_value(),
+              size == size_in_seventh_release)
+        << size;
   EXPECT_EQ(decode_shard_health(bytes + "new").value().problems.at(0).check, "other");
 }
 

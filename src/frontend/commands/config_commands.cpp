@@ -162,7 +162,8 @@ std::expected<ConfigChange, Reply> parse_change(const LocalCall& call, bool may_
     if (row->name != kv::kTieringSetting || row->text(change.wanted) != "no") continue;
     if (auto refusal = refuse_end_of_tiering(call)) return std::unexpected(std::move(*refusal));
   }
-  if (auto refusal = refuse_start_of_tiering(call, change)) return std::unexpected(std::move(*refusal));
+  if (auto refusal = refuse_start_of_tiering(call, change))
+    return std::unexpected(std::move(*refusal));
   return change;
 }
 

@@ -1,26 +1,32 @@
 #include "frontend/requests/index_requests.hpp"
 
 #include <array>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "frontend/requests/shard_checks.hpp"
 #include "kv/core/text.hpp"
 #include "kv/index/index_commands.hpp"
 #include "kv/index/index_reads.hpp"
 #include "kv/store/index_definitions.hpp"
+#include "kv/store/keyspace.hpp"
 #include "replica/reads/long_read_lanes.hpp"
+#include "search/definition.hpp"
 #include "search/paging.hpp"
 
 namespace holdfast::frontend {
 
 Verdict IndexRequests::prepare(ClientCall& call) {
+  const bool creates = call.has(kv::flag::kPinsValues);
+  if (c_.client.transaction.is_open()) return creates ? count_prefixes(call) : Verdict::pass();
+  if (creates) return prepare_creation(call);
   if (call.once) return Verdict::pass();
   IndexSteps::Step* step = steps_.last();
   if (step != nullptr && step->reply.is_error()) {
     cursors_.give_up();
     return steps_.finish(call, std::move(step->reply));
   }
-  if (call.row->name == "ft.create") return prepare_creation(call);
   if (call.row->name == "ft.dropindex" && call.args.size() == 3 &&
       kv::same_word(call.args[2], "dd"))
     return delete_documents(call);
@@ -32,14 +38,46 @@ Verdict IndexRequests::prepare(ClientCall& call) {
 }
 
 Verdict IndexRequests::prepare_creation(const ClientCall& call) {
-  if (const IndexSteps::Step* step = steps_.last()) {
-    if (step->reply != kv::Reply::integer(1)) return Verdict::pass();
+  if (IndexSteps::Step* step = steps_.last()) {
+    if (step->stage > 0) return count_prefixes(call);
+    if (step->reply.is_error()) return steps_.finish(call, std::move(step->reply));
+    if (step->reply != kv::Reply::integer(1)) return count_prefixes(call);
     return steps_.finish(call, kv::index_exists());
   }
   const kv::IndexDefinitions& known = c_.services.machine.index_definitions();
-  if (known.find(c_.client.database, call.args[1]) == nullptr) return Verdict::pass();
+  if (known.find(c_.client.database, call.args[1]) == nullptr) return count_prefixes(call);
+  if (call.once || call.row->name != "ft.create") return Verdict::pass();
   if (const Verdict verdict = steps_.begin(call); !verdict.passes()) return verdict;
   return steps_.send(std::array{kv::kIndexExists, call.args[1]});
+}
+
+// The stage is the number of steps so far. FT.CREATE is correct without these steps, so it also
+// follows a step that has failed.
+Verdict IndexRequests::count_prefixes(const ClientCall& call) {
+  const kv::StateMachine& machine = c_.services.machine;
+  if (!machine.tiering().is_on || !kv::has(machine.rules(), kv::feature::kPrefixCounts))
+    return Verdict::pass();
+  const IndexSteps::Step* step = steps_.last();
+  const int steps = step == nullptr ? 0 : step->stage;
+  if (steps > 0 && step->reply.is_error()) return Verdict::pass();
+  if (steps > 0 && step->reply == kv::Reply::integer(0)) return Verdict::pass();
+  const auto definition =
+      search::parse_definition(call.args.subspan(1), search::Syntax::kWithTuning);
+  if (!definition) return Verdict::pass();
+  const std::string number = std::to_string(steps);
+  std::vector<std::string_view> words{kv::kCountPrefixes, number};
+  words.append_range(definition->prefixes);
+  if (!machine.shards().has_several()) {
+    const kv::Keyspace& keyspace = machine.keyspace(c_.client.database);
+    const kv::Args prefixes = kv::Args(words).subspan(2);
+    // The count is already there if the client repeats the command after a timeout.
+    if (!kv::may_need_counting(keyspace, prefixes, 0) ||
+        keyspace.tables().prefix_totals().has_walked(prefixes))
+      return Verdict::pass();
+  }
+  // A queued command gets its refusal when it is queued, because that must fail its transaction.
+  const Verdict verdict = c_.client.transaction.is_open() ? Verdict::pass() : steps_.begin(call);
+  return verdict.passes() ? steps_.send(words, steps + 1) : verdict;
 }
 
 Verdict IndexRequests::delete_documents(ClientCall& call) {

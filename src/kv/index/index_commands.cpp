@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/integer.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/text.hpp"
 #include "kv/request/command_table.hpp"
@@ -178,6 +179,22 @@ Reply do_delete_indexed(Execution& execution, Args args) {
   return reply;
 }
 
+constexpr Command kCreateIndexRight{
+    .name = "ft.create", .flags = flag::kWrite, .group = &group::kSearch};
+
+// It changes nothing that is replicated, but is in the log so that every replica counts.
+Reply do_count_prefixes(Execution& execution, Args args) {
+  constexpr std::uint64_t kWorkPerKey = 100;
+  const auto step = parse_unsigned<std::uint32_t>(args[1]);
+  if (!step) return syntax_error();
+  Keyspace& keyspace = execution.keyspace();
+  const Args prefixes = args.subspan(2);
+  if (!may_need_counting(keyspace, prefixes, 0)) return flag_reply(false);
+  keyspace.stored().tables().count_prefixes(prefixes, kCountedKeysPerStep);
+  execution.note_work(kWorkPerKey * kCountedKeysPerStep);
+  return flag_reply(may_need_counting(keyspace, prefixes, std::uint64_t{*step} + 1));
+}
+
 constexpr Flags kDefines = kNoScript | kGrows;
 constexpr Flags kUndefines = kNoScript | kFrees;
 constexpr std::string_view kCreateIndexSyntax =
@@ -186,6 +203,16 @@ constexpr std::string_view kCreateIndexSyntax =
 constexpr std::string_view kAlterIndexSyntax = "index SCHEMA ADD field [field ...]";
 
 }  // namespace
+
+bool may_need_counting(const Keyspace& keyspace, Args prefixes, std::uint64_t steps) {
+  const KeyTables& tables = keyspace.tables();
+  const auto is_new = [&](std::string_view prefix) {
+    return !prefix.empty() && !tables.cold_rule().indexed_prefixes.contains(prefix);
+  };
+  return keyspace.size() > (steps + 1) * kCountedKeysPerStep &&
+         tables.prefix_totals().effect_of_all().covered_weight != 0 &&
+         std::ranges::any_of(prefixes, is_new);
+}
 
 Reply index_exists() {
   return Reply::error("Index already exists");
@@ -241,6 +268,9 @@ constexpr Command kIndexCommands[] = {
      .summary = "Like FT.ALIASDEL, but does nothing if the alias is missing."},
     {.name = kDeleteIndexed, .arity = -3, .flags = kUndefines, .reach = Reach::kAllKeys,
      .run = do_delete_indexed, .checked_as = &kDeleteDocumentsRight},
+    {.name = kCountPrefixes, .arity = -3, .flags = kNoScript | flag::kAlone,
+     .reach = Reach::kAllKeys, .run = do_count_prefixes, .checked_as = &kCreateIndexRight,
+     .feature = feature::kPrefixCounts},
 };
 // clang-format on
 extern constexpr Rows kIndexRows{group::kSearch, feature::kIndexes, kIndexCommands};

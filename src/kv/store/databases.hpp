@@ -73,8 +73,8 @@ class Databases {
   const Holds& holds() const { return *holds_; }
   const Tiering& tiering() const { return tiering_; }
   std::uint64_t disk_bytes_max() const { return disk_bytes_max_; }  // that of tiering()
-  // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() also
-  // visit those of a database whose indexed prefixes change.
+  // Visits all keys if that turns tiering on or off. With tiering, set_indexes() and swap() may
+  // also visit those of a database that gets a new indexed prefix; see KeyTables::set_cold_rule().
   void set_tiering(Tiering tiering);
   void set_rules(std::uint32_t rules);  // those in force
   std::uint32_t rules() const { return rules_; }

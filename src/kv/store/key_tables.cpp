@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "base/check.hpp"
 #include "kv/store/snapshot_chunk.hpp"
@@ -33,22 +34,9 @@ std::uint64_t overhead_of(const Entry& entry, bool has_expiring_field) {
          (has_expiring_field ? kFieldExpiryBytes : 0);
 }
 
-// `memory` is memory_of(entry).
-ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule, const ValueSize& size,
-                          std::uint64_t memory) {
-  ColdTotals totals;
-  const bool is_covered = rule.covers(entry, size);
-  if (is_covered) totals.covered_weight = size.weight - sizeof(ColdValue);
-  if (entry.is_cold()) {
-    totals.keys = 1;
-    totals.saved_memory = memory_beyond_stub(entry, memory);
-    if (!is_covered && !rule.allows(entry, size)) totals.misplaced_memory = totals.saved_memory + 1;
-  } else if (is_covered) {
-    totals.coolable_memory = memory_beyond_stub(entry, memory);
-  }
-  if (is_covered && size.weight > kLargeCollectionBytes && entry.type() != Type::kString)
-    totals.large_collection_memory = totals.saved_memory + totals.coolable_memory;
-  return totals;
+// The memory that an index with this effect keeps from being freed; see PrefixTotals.
+std::uint64_t memory_kept_by(const ColdTotals& effect) {
+  return effect.misplaced_memory - effect.coolable_memory;
 }
 
 struct KeyHashes {
@@ -91,10 +79,6 @@ std::uint64_t disk_bytes_of(std::uint64_t key_bytes, std::uint64_t value_weight,
                             std::uint64_t record_bytes) {
   constexpr std::uint64_t kColdBytes = kStubBytes + ColdFile::kRecordHeadBytes;
   return kPairBytes + key_bytes + record_bytes + (value_weight >= kColdBytesMin ? kColdBytes : 0);
-}
-
-ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule) {
-  return cold_totals_of(entry, rule, entry.value_size(), memory_of(entry));
 }
 
 KeyTables KeyTables::of_copies(std::span<const Entry* const> entries) {
@@ -199,31 +183,69 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
   if (size.weight >= kColdBytesMin && ColdRule::fits_into_record(entry, size))
     totals_.tierable_memory += factor * memory_beyond_stub(entry, memory);
   if (entry.is_cold() || (cold_rule_.is_on && size.weight >= kColdBytesMin)) {
-    count_cold(slot, entry, cold_totals_of(entry, cold_rule_, size, memory), factor);
+    count_cold(slot, entry, size, memory, factor);
   } else if (cold_rule_.is_on && factor == 1) {
     warm_slots_.set(slot);  // tests cool even tiny values
   }
 }
 
-void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, const ColdTotals& own,
-                           std::uint64_t factor) {
+void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, const ValueSize& size,
+                           std::uint64_t memory, std::uint64_t factor) {
+  const bool is_allowed = cold_rule_.allows(entry, size);
+  const ColdTotals own = cold_totals_of(entry, is_allowed, size, memory);
   totals_.cold.add(own, factor);
   if (factor == 1 && !entry.is_cold()) warm_slots_.set(slot);
-  if (own.covered_weight == 0) return;
+  const bool is_indexable =
+      cold_rule_.is_on && may_be_indexed(entry.type()) && ColdRule::fits_into_record(entry, size);
+  if (!is_indexable && own.covered_weight == 0) return;
   if (slot_tiered_memory_.empty()) slot_tiered_memory_.resize(kSlotCount);
-  slot_tiered_memory_[slot] += factor * (own.saved_memory + own.coolable_memory);
+  if (!is_indexable) {
+    slot_tiered_memory_[slot].others += factor * (own.saved_memory + own.coolable_memory);
+    return;
+  }
+  const ColdTotals effect = PrefixTotals::effect_on(entry, size, memory);
+  prefix_totals_.count(slot, entry, effect, factor);
+  slot_tiered_memory_[slot].indexable += factor * memory_kept_by(effect);
+  if (!is_allowed) totals_.indexed_memory += factor * memory_kept_by(effect);
+}
+
+std::uint64_t KeyTables::tiered_memory_of_slot(std::uint16_t number) const {
+  if (number >= slot_tiered_memory_.size()) return 0;
+  const auto [indexable, others] = slot_tiered_memory_[number];
+  if (totals_.indexed_memory == 0) return indexable + others;
+  const std::uint64_t all = memory_kept_by(prefix_totals_.effect_of_all());
+  __extension__ using Wide = unsigned __int128;
+  return static_cast<std::uint64_t>(Wide{indexable} * (all - totals_.indexed_memory) / all) +
+         others;
 }
 
 void KeyTables::set_cold_rule(ColdRule rule) {
   if (rule == cold_rule_) return;
-  if (rule.is_on && cold_rule_.is_on && rule.indexed_prefixes == cold_rule_.indexed_prefixes)
-    return set_feed_streams(std::move(rule.feed_streams));
-  cold_rule_ = std::move(rule);
+  if (rule.is_on && cold_rule_.is_on) {
+    set_feed_streams(rule.feed_streams);
+    return set_indexed_prefixes(std::move(rule));
+  }
+  cold_rule_ = {};
+  prefix_totals_ = {};
+  set_indexed_prefixes(std::move(rule));  // there are no sums yet, so it visits no entry
   totals_.cold = {};
+  totals_.indexed_memory = 0;
   slot_tiered_memory_ = {};
   for (std::uint16_t slot = 0; slot < slots_.size(); ++slot)
-    slots_[slot].entries.for_each(
-        [&](const Entry& entry) { count_cold(slot, entry, cold_totals_of(entry, cold_rule_), 1); });
+    slots_[slot].entries.for_each([&](const Entry& entry) { count_cold(slot, entry, 1); });
+}
+
+void KeyTables::set_indexed_prefixes(ColdRule rule) {
+  const ColdRule old = std::exchange(cold_rule_, std::move(rule));
+  if (old.indexed_prefixes == cold_rule_.indexed_prefixes) return;
+  const auto keys = cold_rule_.indexed_prefixes | std::views::keys;
+  count_prefixes(std::vector<std::string_view>(keys.begin(), keys.end()), SIZE_MAX);
+  const ColdTotals effect = prefix_totals_.effect_of(cold_rule_);
+  totals_.cold.add(prefix_totals_.effect_of(old), -std::uint64_t{1});
+  totals_.cold.add(effect, 1);
+  totals_.indexed_memory = memory_kept_by(effect);
+  prefix_totals_.note_change(old, cold_rule_);
+  warm_slots_.set();  // the old prefixes may have kept values in any slot
 }
 
 void KeyTables::set_feed_streams(std::shared_ptr<const ColdRule::Names> names) {
@@ -234,8 +256,7 @@ void KeyTables::set_feed_streams(std::shared_ptr<const ColdRule::Names> names) {
   }
   const auto count_changed = [&](std::uint64_t factor) {
     for (const std::string& name : changed) {
-      if (const Entry* entry = find(name))
-        count_cold(key_slot(name), *entry, cold_totals_of(*entry, cold_rule_), factor);
+      if (const Entry* entry = find(name)) count_cold(key_slot(name), *entry, factor);
     }
   };
   count_changed(-std::uint64_t{1});

@@ -11,6 +11,7 @@
 
 #include "base/slot_set.hpp"
 #include "kv/store/deadlines.hpp"
+#include "kv/store/prefix_totals.hpp"
 #include "kv/store/slot_table.hpp"
 #include "kv/store/tiering.hpp"
 
@@ -25,32 +26,6 @@ std::size_t snapshot_bytes_of(const Entry& entry);
 std::uint64_t disk_bytes_of(const Entry& entry);
 std::uint64_t disk_bytes_of(std::uint64_t key_bytes, std::uint64_t value_weight,
                             std::uint64_t record_bytes);
-
-// Sums over the entries that are cold, or may be. Only `covered_weight` is equal on all replicas.
-struct ColdTotals {
-  std::uint64_t covered_weight = 0;  // of the values that the ColdRule covers, less their stubs
-  std::uint64_t keys = 0;            // the number of cold values
-  std::uint64_t saved_memory = 0;    // the memory that their stubs save
-  // Cooling all other values that the rule covers would free this much memory.
-  std::uint64_t coolable_memory = 0;
-  // The cold values that the rule does not allow need this much memory.
-  std::uint64_t misplaced_memory = 0;
-  // The part of `saved_memory` and `coolable_memory` that belongs to collections above
-  // kLargeCollectionBytes. It must stay in memory if they grow a little more.
-  std::uint64_t large_collection_memory = 0;
-
-  // `factor` is 1, or -1 to subtract.
-  void add(const ColdTotals& other, std::uint64_t factor) {
-    covered_weight += factor * other.covered_weight;
-    keys += factor * other.keys;
-    saved_memory += factor * other.saved_memory;
-    coolable_memory += factor * other.coolable_memory;
-    misplaced_memory += factor * other.misplaced_memory;
-    large_collection_memory += factor * other.large_collection_memory;
-  }
-  bool operator==(const ColdTotals&) const = default;
-};
-ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule);
 
 // The entries of a keyspace by slot, and all that is derived from them: deadlines, totals and the
 // digest. It knows nothing of time, so expired entries are like all others here.
@@ -75,6 +50,8 @@ class KeyTables {
     // The memory that tiering could save if no index or feed kept values in memory. It is counted
     // also while tiering is off.
     std::uint64_t tierable_memory = 0;
+    std::uint64_t indexed_memory =
+        0;  // with tiering, the part of that which indexes keep in memory
     ColdTotals cold = {};
   };
 
@@ -103,18 +80,23 @@ class KeyTables {
   std::uint64_t memory_of_slot(std::uint16_t number) const {
     return number < slot_totals_.size() ? slot_totals_[number].memory : 0;
   }
-  // The part of that memory which is free when all values that the ColdRule covers are cold.
-  std::uint64_t tiered_memory_of_slot(std::uint16_t number) const {
-    return number < slot_tiered_memory_.size() ? slot_tiered_memory_[number] : 0;
-  }
+  // The part of that memory which is free when all values that the ColdRule covers are cold. It
+  // assumes that the indexes cover the same share of the hashes and documents in each slot.
+  std::uint64_t tiered_memory_of_slot(std::uint16_t number) const;
   std::uint64_t disk_bytes_of_slot(std::uint16_t number) const {
     return number < slot_totals_.size() ? slot_totals_[number].disk_bytes : 0;
   }
   std::uint64_t digest(std::uint32_t rules = kRules) { return digests_.sum(slots_, rules); }
 
   const ColdRule& cold_rule() const { return cold_rule_; }
-  // Visits all entries if the rule differs in more than the streams of feeds.
+  // Visits all entries if that turns tiering on or off. For a new indexed prefix, it visits those
+  // that count_prefixes() has left.
   void set_cold_rule(ColdRule rule);
+  // Prepares for an index on these prefixes, and visits about `keys_max` entries for that.
+  void count_prefixes(PrefixTotals::Prefixes prefixes, std::size_t keys_max) {
+    prefix_totals_.walk(slots_, prefixes, keys_max);
+  }
+  const PrefixTotals& prefix_totals() const { return prefix_totals_; }  // empty without tiering
   // The slots that may have values which could be cooled. The Cooler clears their bits.
   const std::bitset<kSlotCount>& warm_slots() const { return warm_slots_; }
   std::bitset<kSlotCount>& warm_slots() { return warm_slots_; }
@@ -150,6 +132,11 @@ class KeyTables {
     std::uint64_t memory = 0;
     std::uint64_t disk_bytes = 0;
   };
+  // The memory that cooling frees or would free, if there is no index.
+  struct TieredMemory {
+    std::uint64_t indexable = 0;  // of hashes and documents
+    std::uint64_t others = 0;
+  };
 
   SlotTable& for_insertion(std::uint16_t slot);
   // REQUIRES: the key is not there.
@@ -157,8 +144,12 @@ class KeyTables {
   // In these functions, `factor` is 1 for remember(), and -1 for forget().
   void count_sizes(std::uint16_t slot, const Entry& entry, bool has_expiring_field,
                    std::uint64_t factor);
-  void count_cold(std::uint16_t slot, const Entry& entry, const ColdTotals& own,
-                  std::uint64_t factor);
+  void count_cold(std::uint16_t slot, const Entry& entry, const ValueSize& size,
+                  std::uint64_t memory, std::uint64_t factor);
+  void count_cold(std::uint16_t slot, const Entry& entry, std::uint64_t factor) {
+    count_cold(slot, entry, entry.value_size(), memory_of(entry), factor);
+  }
+  void set_indexed_prefixes(ColdRule rule);
   void set_feed_streams(std::shared_ptr<const ColdRule::Names> names);
   // Counts an entry that is inserted (change = 1) or erased (-1).
   void count(std::uint16_t slot, const Entry& entry, int change) {
@@ -168,14 +159,15 @@ class KeyTables {
   }
 
   std::vector<Slot> slots_;  // empty until there is a key, so an unused database is small
-  std::vector<SlotTotals> slot_totals_;            // for each of these
-  std::vector<std::uint64_t> slot_tiered_memory_;  // empty without tiering
+  std::vector<SlotTotals> slot_totals_;           // for each of these
+  std::vector<TieredMemory> slot_tiered_memory_;  // empty without tiering
   Totals totals_;
   Deadlines deadlines_;
   Deadlines field_deadlines_;  // hashes by the first expiry of a field
   Deadlines unswept_;
   SlotDigests digests_;
   ColdRule cold_rule_;
+  PrefixTotals prefix_totals_;
   std::bitset<kSlotCount> warm_slots_;
   std::bitset<kSlotCount> arrived_slots_;
   // The number of keys in each block of slots. slot_of() would be slow without it.

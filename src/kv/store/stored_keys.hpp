@@ -119,7 +119,7 @@ class StoredKeys {
 
  private:
   bool is_searchable(const Entry& entry) const {
-    return dirty_.is_following() && (entry.type() == Type::kHash || entry.type() == Type::kJson);
+    return dirty_.is_following() && may_be_indexed(entry.type());
   }
   void empty_cache_index();
   // Calls change(), which may move the entry or its value, but must not change what it holds.

@@ -18,6 +18,10 @@ inline constexpr std::uint64_t kColdCollectionBytesMax = 1 << 20;
 // A collection above this size is close to that limit.
 inline constexpr std::uint64_t kLargeCollectionBytes = kColdCollectionBytesMax / 3 * 2;
 
+constexpr bool may_be_indexed(Type type) {
+  return type == Type::kHash || type == Type::kJson;
+}
+
 // Decides which values of one database may be cold. All replicas have the same rule, so they agree
 // on how much data must stay in memory, whatever each of them has really cooled.
 struct ColdRule {
@@ -61,5 +65,34 @@ struct ColdRule {
   std::map<std::string, IndexedTypes, std::less<>> indexed_prefixes = {};
   std::shared_ptr<const Names> feed_streams = {};  // of all databases; may be null
 };
+
+// Sums over the entries that are cold, or may be. Only `covered_weight` is equal on all replicas.
+struct ColdTotals {
+  std::uint64_t covered_weight = 0;  // of the values that the ColdRule covers, less their stubs
+  std::uint64_t keys = 0;            // the number of cold values
+  std::uint64_t saved_memory = 0;    // the memory that their stubs save
+  // Cooling all other values that the rule covers would free this much memory.
+  std::uint64_t coolable_memory = 0;
+  // The cold values that the rule does not allow need this much memory.
+  std::uint64_t misplaced_memory = 0;
+  // The part of `saved_memory` and `coolable_memory` that belongs to collections above
+  // kLargeCollectionBytes. It must stay in memory if they grow a little more.
+  std::uint64_t large_collection_memory = 0;
+
+  // `factor` is 1, or -1 to subtract.
+  void add(const ColdTotals& other, std::uint64_t factor) {
+    covered_weight += factor * other.covered_weight;
+    keys += factor * other.keys;
+    saved_memory += factor * other.saved_memory;
+    coolable_memory += factor * other.coolable_memory;
+    misplaced_memory += factor * other.misplaced_memory;
+    large_collection_memory += factor * other.large_collection_memory;
+  }
+  bool operator==(const ColdTotals&) const = default;
+};
+ColdTotals cold_totals_of(const Entry& entry, const ColdRule& rule);
+// The same, if a rule does or does not allow the value to be cold. `memory` is memory_of(entry).
+ColdTotals cold_totals_of(const Entry& entry, bool is_allowed, const ValueSize& size,
+                          std::uint64_t memory);
 
 }  // namespace holdfast::kv

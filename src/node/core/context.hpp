@@ -122,8 +122,8 @@ struct Context {
   // Nonzero if a shard of another store has recently contacted this node, expecting a different
   // cluster here. The value is that shard's number. ShardJudge sets it to warn the operator.
   ShardId claiming_shard;
-  // Set while TieringGate withholds this node's setting `data-tiering yes`. The text says why, or is
-  // empty while that is not known.
+  // Set while TieringGate withholds this node's setting `data-tiering yes`. The text says why, or
+  // is empty while that is not known.
   std::optional<std::string> tiering_obstacle;
   std::optional<Exit> exit;
 };

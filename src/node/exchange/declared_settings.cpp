@@ -21,7 +21,8 @@ std::string id_list(const std::set<NodeId>& ids) {
 
 }  // namespace
 
-DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users, std::function<health::View()> view)
+DeclaredSettings::DeclaredSettings(Context& node, bool log_changes_users,
+                                   std::function<health::View()> view)
     : node_(node),
       topic_(node.own_writes.add(
           {.write_missing = [this] { write_missing(); }, .begins_at_once = true})),

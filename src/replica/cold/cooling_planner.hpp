@@ -82,7 +82,9 @@ class CoolingPlanner {
   // The memory of loaded copies and of batches, which can be freed at any time.
   std::uint64_t buffer_bytes() const;
   // Each pass tries to move all values out of the suspect files, and so counts the damaged ones.
-  std::uint64_t unreadable_values() const { return std::max(moving_.unreadable, moving_.unreadable_before); }
+  std::uint64_t unreadable_values() const {
+    return std::max(moving_.unreadable, moving_.unreadable_before);
+  }
   void describe(TieringStatus& status) const;
 
  private:

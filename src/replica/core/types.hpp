@@ -227,9 +227,9 @@ struct TieringStatus {
   bool is_stalled = false;           // that has filled the memory, so no entry is applied
   // This node's room as of now, also while tiering is off. The log may have an older one.
   kv::MemberRoom room = {};
-  std::uint64_t data_bytes = 0;      // see kv::StateMachine::footprint_on_disk()
-  std::uint64_t data_bytes_max = 0;  // the limit for it; zero if there is none
-  std::uint64_t large_collection_bytes = 0;  // see kv::ColdTotals::large_collection_memory
+  std::uint64_t data_bytes = 0;                       // see kv::StateMachine::footprint_on_disk()
+  std::uint64_t data_bytes_max = 0;                   // the limit for it; zero if there is none
+  std::uint64_t large_collection_bytes = 0;           // see kv::ColdTotals::large_collection_memory
   std::map<NodeId, std::string> unfit_learners = {};  // see LearnerCheck::find_unfit()
 };
 

@@ -128,9 +128,9 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const job::TidyColdFi
 void ColdUpkeep::scan(const ColdFolder& folder, std::size_t bytes,
                       std::vector<std::string>& warnings) {
   // Damage seldom comes alone, and the operator must learn its extent, so it ends the pause.
-  const bool has_damage = std::ranges::any_of(folder.files() | std::views::values, [](const auto& file) {
-    return file->is_suspect() && file->live_bytes() > 0;
-  });
+  const bool has_damage = std::ranges::any_of(
+      folder.files() | std::views::values,
+      [](const auto& file) { return file->is_suspect() && file->live_bytes() > 0; });
   if (runs_until_scan_ > 0 && --runs_until_scan_ > 0 && !has_damage) return;
   for (auto at = folder.files().lower_bound(scanned_id_); at != folder.files().end(); ++at) {
     OpenColdFile& file = *at->second;

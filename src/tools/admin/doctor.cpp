@@ -9,10 +9,10 @@
 #include "health/busy.hpp"
 #include "health/indexes.hpp"
 #include "health/moves.hpp"
+#include "health/rooms.hpp"
 #include "health/service_checks.hpp"
 #include "health/shard_comparison.hpp"
 #include "health/store_checks.hpp"
-#include "health/rooms.hpp"
 #include "health/text.hpp"
 #include "tools/admin/visit.hpp"
 

@@ -2,7 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
+#include "base/prng.hpp"
+#include "kv/index/index_commands.hpp"
 #include "kv/snapshots.hpp"
 #include "kv/tiered_machine.hpp"
 #include "sim/state_checks.hpp"
@@ -56,6 +59,110 @@ TEST(ColdRule, RulesAreRaised_TheOtherTypeIsReleasedAlsoAfterASnapshot) {
     EXPECT_EQ(loaded.footprint(), machine.state().footprint());
     EXPECT_TRUE(sim::has_right_account(machine.state()));
   }
+}
+
+// Makes random changes of hashes and documents with nested prefixes. Half of the keys share a slot,
+// whose table is therefore split into parts.
+class PrefixedKeys {
+ public:
+  explicit PrefixedKeys(std::uint64_t seed) : prng_(seed) {}
+
+  std::uint64_t below(std::uint64_t end) { return prng_.below(end); }
+  std::string prefix() {
+    std::string text;
+    for (std::uint64_t left = below(4); left > 0; --left) text += "ab"[below(2)];
+    return text;
+  }
+  std::vector<Words> writes(std::size_t count) {
+    std::vector<Words> commands;
+    while (commands.size() < count) {
+      const std::string key =
+          prefix() + (below(2) == 0 ? "{tag}" : "") + std::to_string(below(400));
+      const std::string text(below(300), 'x');
+      const std::vector<Words> choices{{"HSET", key, std::to_string(below(3)), text},
+                                       {"HSET", key, "0", text},
+                                       {"HSET", key, "1", text},
+                                       {"JSON.SET", key, "$", '"' + text + '"'},
+                                       {"HEXPIRE", key, "1000", "FIELDS", "1", "0"},
+                                       {"SET", key, text},
+                                       {"DEL", key}};
+      commands.push_back(choices[below(choices.size())]);
+    }
+    return commands;
+  }
+  Words change_of_indexes(const std::string& prefix) {
+    const std::string type = below(2) == 0 ? "HASH" : "JSON";
+    if (below(10) == 0) return {"SWAPDB", "0", "1"};
+    return below(3) == 0 ? Words{"FT.DROPINDEX", type + prefix} : index_on(type, prefix);
+  }
+
+ private:
+  Prng prng_;
+};
+
+TEST(ColdRule, PrefixesAreCountedBetweenWrites_TotalsEqualThoseOfAReplicaThatCountsAtOnce) {
+  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
+    PrefixedKeys random(seed);
+    TieredMachine stepwise, at_once;
+    const auto run = [&](const std::vector<Words>& commands) {
+      ASSERT_EQ(stepwise.run_all(commands), at_once.run_all(commands));
+    };
+    run(random.writes(6000));
+    for (int round = 0; round < 30; ++round) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", round " + std::to_string(round));
+      const Words prefixes{random.prefix(), random.prefix()};
+      for (std::uint64_t steps = random.below(12); steps > 0; --steps) {
+        const std::vector<std::string_view> some{prefixes[random.below(2)]};
+        stepwise.state().keyspace_to_change(0).stored().tables().count_prefixes(some,
+                                                                                random.below(900));
+        run(random.writes(30));
+        if (random.below(16) == 0) stepwise.cool();
+      }
+      const Words first = random.change_of_indexes(prefixes[0]);
+      const Words second = random.change_of_indexes(prefixes[1]);
+      const bool is_undone = random.below(4) == 0;
+      for (Machine* machine : {&stepwise, &at_once}) {
+        machine->memory.reset();
+        if (is_undone)
+          machine->memory = MemoryBudget::of(1 << 30, 1 << 30, machine->state().footprint());
+      }
+      run({transaction_of({first, second}), {"FT.DROPINDEX", "HASH"}, {"FT.DROPINDEX", "JSON"}});
+      stepwise.memory = at_once.memory = std::nullopt;
+      ASSERT_TRUE(sim::has_right_account(stepwise.state()));
+      ASSERT_EQ(stepwise.state().footprint(), at_once.state().footprint());
+    }
+    EXPECT_EQ(state_from(snapshot_of(at_once.state())).value().footprint(),
+              at_once.state().footprint());
+  }
+}
+
+TEST(ColdRule, ManyKeys_AreCountedInStepsAndOnlyOnceForAnIndexThatIsRefusedOrDropped) {
+  TieredMachine machine;
+  const std::string keys = std::to_string(3 * kCountedKeysPerStep);
+  machine.run({"EVAL", "for i = 1, " + keys + " do redis.call('set', i, 1) end", "0"});
+  const auto count = [&](int step) {
+    return machine.run({std::string(kCountPrefixes), std::to_string(step), "job:"});
+  };
+  EXPECT_EQ(count(0), n(0)) << "there is no hash that could be cold";
+
+  for (int job = 0; job < 100; ++job)
+    machine.run({"HSET", "job:" + std::to_string(job), "data", std::string(20'000, 'x')});
+  const std::vector<std::string_view> prefixes{"job:"};
+  const PrefixTotals& totals = machine.state().keyspace(0).tables().prefix_totals();
+  for (int step = 0; step < 3; ++step) {
+    EXPECT_EQ(count(step), n(step < 2 ? 1 : 0));
+    EXPECT_FALSE(totals.has_walked(prefixes));
+  }
+
+  machine.memory = MemoryBudget::of(1 << 30, (1 << 30) - 1'000'000, machine.state().footprint());
+  EXPECT_EQ(first_word(error_of(machine.run(index_on("HASH", "job:")))), "OOM");
+  EXPECT_TRUE(totals.has_walked(prefixes));
+  machine.memory.reset();
+  EXPECT_EQ(machine.run(index_on("HASH", "job:")), kOk);
+  EXPECT_EQ(machine.state().cold_totals().covered_weight, 0U);
+  EXPECT_EQ(machine.run({"FT.DROPINDEX", "HASHjob:"}), kOk);
+  EXPECT_TRUE(totals.has_walked(prefixes));
+  EXPECT_TRUE(sim::has_right_account(machine.state()));
 }
 
 }  // namespace
