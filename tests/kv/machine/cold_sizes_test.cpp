@@ -114,7 +114,7 @@ void for_each_sized_store(const Check& check) {
         std::vector<Words> commands;
         while (commands.size() < count) commands.push_back(values.addition(type, key));
         machine.run_all(commands);
-        machine.run_all(values.changes(type, key));
+        for (const Words& change : values.changes(type, key)) machine.run(change);
       }
       check(machine);
     }
