@@ -131,6 +131,11 @@ void Cluster::crash(NodeId id, bool power_lost) {
   report_state(id);
 }
 
+void Cluster::retire(NodeId id) {
+  retired_.insert(id);
+  crash(id, false);
+}
+
 // The kernel closes the connections of a process that ends, so its peers notice the end. Must not
 // be called when the machine loses power.
 void Cluster::close_peer_connections(NodeId id) {
@@ -141,7 +146,7 @@ void Cluster::close_peer_connections(NodeId id) {
 void Cluster::start(NodeId id) {
   if (process(id).is_running()) return;
   replace_if_files_are_deleted(id);
-  if (is_off_ || must_be_added(id)) return;
+  if (is_off_ || must_be_added(id) || retired_.contains(id)) return;
   process(id).start(options_.start, next_seed());
   reset_links(id);
   report_state(id);
@@ -153,7 +158,7 @@ std::uint64_t Cluster::next_seed() {
 
 void Cluster::start_and_lose_power(NodeId id, std::uint64_t operation) {
   replace_if_files_are_deleted(id);
-  if (is_off_ || must_be_added(id)) return;
+  if (is_off_ || must_be_added(id) || retired_.contains(id)) return;
   process(id).disk().power_off_at(operation);
   process(id).start(options_.start, next_seed());
   process(id).crash(true);

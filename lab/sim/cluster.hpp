@@ -84,6 +84,8 @@ class Cluster final : private Process::Surroundings,
   void switch_on();
   bool is_off() const { return is_off_; }
   void crash(NodeId id, bool power_lost);
+  // Kills the node, which is not started again.
+  void retire(NodeId id);
   // Starts the node as its service manager does. Does nothing if the node has no data, and its
   // --cluster names no other node that could tell it that the cluster exists: begin_joining() must
   // start such a node.
@@ -263,6 +265,7 @@ class Cluster final : private Process::Surroundings,
   std::map<NodeId, raft::Membership> memberships_;  // of each node at its last turn
   std::set<NodeId> without_data_;
   std::set<NodeId> joining_;
+  std::set<NodeId> retired_;
   std::set<NodeId> wrong_disks_;
   std::set<NodeId> with_deleted_files_;
   std::set<NodeId> non_members_;             // see was_ever_no_member()

@@ -22,7 +22,7 @@ using replica::MemberRequest;
 constexpr std::uint64_t kMemoryLimit = kv::kRealMaxmemoryMin * 5 / 2;
 constexpr std::uint64_t kHeapBytesMax = kMemoryLimit / 16 * (11 + 1);
 // A node needs this long to measure its disk, and to tell the others about it.
-constexpr Duration kRoomSettles = 5s;
+constexpr Duration kRoomSettles = 4s;
 
 // Scales the sizes down by about the same factor as the memory.
 replica::Config draw_small_replica(const replica::Config& drawn, Rng& rng) {
@@ -35,14 +35,15 @@ replica::Config draw_small_replica(const replica::Config& drawn, Rng& rng) {
   config.snapshot_log_bytes = rng.between(128 << 10, 512 << 10);
   config.snapshot_turn_bytes = drawn.snapshot_turn_bytes;
   config.snapshot_retry_max = 2s;
-  config.state_chunk_bytes = config.snapshot_send_chunk_bytes = 32 << 10;
-  config.state_window_bytes = config.snapshot_send_window_bytes = 128 << 10;
+  config.state_chunk_bytes = config.snapshot_send_chunk_bytes = 128 << 10;
+  config.state_window_bytes = config.snapshot_send_window_bytes = 256 << 10;
+  config.raft.heartbeat_interval = 100ms;
   config.raft.append_bytes_max = config.raft.committed_bytes_max = 64 << 10;
   config.raft.window_bytes = config.raft.unwritten_bytes_max = 128 << 10;
   config.raft.log_tail_bytes = config.raft.log_memory_bytes = 64 << 10;
   config.tiering.file_bytes = rng.between(48 << 10, 128 << 10);
   config.tiering.ahead_bytes = 64 << 10;
-  config.tiering.tidy_interval = rng.between(100ms, 500ms);
+  config.tiering.tidy_interval = rng.between(300ms, 1s);
   config.tiering.scanned_bytes = 32 << 10;
   return config;
 }
@@ -50,9 +51,10 @@ replica::Config draw_small_replica(const replica::Config& drawn, Rng& rng) {
 void prepare_for_disks(Plan& plan, Rng& rng) {
   using enum FaultKind;
   plan.has_clients = plan.has_tiering = plan.has_fragments = false;  // see `configure`
-  plan.nodes = rng.pick(std::vector<std::size_t>{1, 3, 3, 3, 3, 3, 3, 5});
+  plan.nodes = rng.pick(std::vector<std::size_t>{1, 1, 3, 3, 3, 3, 3, 3, 3, 5});
   plan.spares = 2;
-  plan.duration = rng.between(6s, 10s);
+  plan.duration = rng.between(3s, 7s);
+  plan.turn_time = 2ms;
   plan.skew_ppm_max = 0;
   plan.conditions = {.delay_max = rng.between(1ms, 5ms), .loss = rng.chance(0.2) ? 0.01 : 0};
   plan.stream_conditions = {};
@@ -114,13 +116,13 @@ class DisksTrial {
         trouble_minority();
       } while (world_.has_faults());
     });
-    world_.await_turn();
+    world_.recover();
     trouble_quorum();
     for (const NodeId node : voters_) end_trouble(node);
     await_recovery(voters_);
     await([&] { return limit_bytes() > room / 10 * 9; }, "the room does not come back");
     excused_ = Excused::kNothing;
-    with_clients([this] { world_.run_for(1s); });
+    with_clients([this] { world_.run_for(500ms); });
     grow_to(target);
     world_.settle();
     clients_.read(1, rng_.pick(voters_));
@@ -129,26 +131,21 @@ class DisksTrial {
   // The checks that always hold.
 
   void watch(const bool& is_over) {
-    const char* complaint = nullptr;
-    const auto has_news = [&] {
+    constexpr Duration kInterval = 20ms;
+    while (!is_over) {
+      world_.run_for(kInterval);
       for (const NodeId node : cluster_.nodes()) {
-        if (complaint == nullptr) complaint = find_fault_at(node);
+        if (const replica::Replica* replica = replica_of(node)) check(*replica);
       }
-      return is_over || complaint != nullptr;
-    };
-    world_.run_until(has_news, 1h);
-    if (complaint != nullptr) fail(complaint);
+    }
   }
 
-  const char* find_fault_at(NodeId node) const {
-    const replica::Replica* replica = replica_of(node);
-    if (replica == nullptr) return nullptr;
-    if (replica->machine().memory() > kHeapBytesMax) return "a node exceeds its limit of memory";
-    if (!may_have_evicted_ && replica->machine().removals().keys_evicted > 0)
-      return "a key was evicted although the data fits";
-    if (too_small_ && replica->core().membership().is_voter(too_small_))
-      return "a node whose disk is too small has become a voter";
-    return nullptr;
+  void check(const replica::Replica& replica) const {
+    if (replica.machine().memory() > kHeapBytesMax) fail("a node exceeds its limit of memory");
+    if (!may_have_evicted_ && replica.machine().removals().keys_evicted > 0)
+      fail("a key was evicted although the data fits");
+    if (too_small_ && replica.core().membership().is_voter(too_small_))
+      fail("a node whose disk is too small has become a voter");
   }
 
   // A minority's disks may be needed for a quorum while another node is down.
@@ -174,7 +171,12 @@ class DisksTrial {
     const std::vector troubled = some_voters(std::min(minority, changes_members ? 1UZ : minority));
     const bool fails_writes = rng_.chance(0.25);
     for (const NodeId node : troubled) fails_writes ? fail_cold_writes(node) : fill_disk(node);
-    world_.run_for(rng_.between(500ms, changes_members ? 2s : 7s));
+    const Duration lasts = rng_.between(500ms, changes_members ? 2s : 5s);
+    if (!fails_writes && rng_.chance(0.5)) {
+      keep_filling(troubled, lasts);
+    } else {
+      world_.run_for(lasts);
+    }
     if (changes_members) change_members();
     for (const NodeId node : troubled) {
       if (!fails_writes && is_voter(node) && rng_.chance(0.3)) restart(node);
@@ -200,6 +202,7 @@ class DisksTrial {
       return members.is_voter(node) && !(removes && members.contains(member));
     });
     if (!is_voter(node)) voters_.push_back(node);
+    if (removes) cluster_.retire(member);
     count(removes ? "a member was replaced" : "a member was added");
   }
 
@@ -209,8 +212,8 @@ class DisksTrial {
     const MemberRequest promotion = request_for(too_small_, MemberRequest::Kind::kPromote);
     const bool is_automatic = rng_.chance(0.5);
     admit_spare(data_bytes() * 9 / 4, is_automatic ? std::optional(promotion) : std::nullopt);
-    if (!is_automatic) operator_.ask(promotion, world_.now() + 3s);
-    world_.run_for(4s);
+    if (!is_automatic) operator_.ask(promotion, world_.now() + 2s);
+    world_.run_for(3s);
     cluster_.may_remove(too_small_);
     remove(too_small_);
     count("a newcomer was too small");
@@ -274,7 +277,7 @@ class DisksTrial {
     with_clients([this] {
       world_.run_for(rng_.between(0ms, 1s));
       for (const NodeId node : voters_) fill_disk(node, 0);
-      world_.run_for(1s);
+      keep_filling(voters_, rng_.between(0ms, 2s));
     });
     for (std::uint64_t left = rng_.between(1, 2); left > 0; --left) {
       clients_.trim_all();
@@ -341,6 +344,13 @@ class DisksTrial {
     count("other programs fill a disk");
   }
 
+  // Other programs also take the space that the nodes free during this time.
+  void keep_filling(const std::vector<NodeId>& nodes, Duration time) {
+    for (const Instant end = world_.now() + time; world_.now() < end; world_.run_for(50ms)) {
+      for (const NodeId node : nodes) cluster_.process(node).disk().fill();
+    }
+  }
+
   void fail_cold_writes(NodeId node) {
     cluster_.report_action("its writes to cold files fail", node);
     cluster_.process(node).disk().set_cold_files_unwritable(true);
@@ -394,6 +404,7 @@ class DisksTrial {
     std::erase(voters_, node);
     carry_out(request_for(node, MemberRequest::Kind::kRemove),
               [node](const raft::Membership& members) { return !members.contains(node); });
+    cluster_.retire(node);
   }
 
   void carry_out(const MemberRequest& request,

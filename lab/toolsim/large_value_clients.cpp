@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/core/memory_budget.hpp"
 #include "sim/talk.hpp"
 
 namespace holdfast::sim {
@@ -74,17 +75,37 @@ std::vector<LargeValue*> LargeValueClients::values_of(std::size_t client) const 
 }
 
 // A long pipeline changes every value of its client. A short one often names a value twice.
-LargeValueClients::Requests LargeValueClients::draw_pipeline(std::size_t client) {
+void LargeValueClients::send_random_pipeline(std::size_t client) {
   std::vector<LargeValue*> own = values_of(client);
   rng_.shuffle(own);
-  const bool is_long = rng_.chance(0.15);
+  const bool is_long = rng_.chance(0.12);
   if (!is_long) own.resize(std::min<std::size_t>(own.size(), rng_.between(1, 6)));
   Requests requests;
   for (LargeValue* value : own) {
     for (std::uint64_t left = is_long ? 1 : rng_.between(1, 3); left > 0; --left)
       requests.push_back(rng_.chance(is_long ? 0.02 : 0.3) ? value->read() : value->change(rng_));
   }
-  return requests;
+  const bool wraps_commands = rng_.chance(0.5);
+  send(rng_.pick(nodes_), requests, wraps_commands);
+}
+
+// No node can pace these requests by their keys, so only the kv::Allowance spreads them over
+// several entries.
+void LargeValueClients::change_all_in_scripts(std::size_t client) {
+  constexpr std::uint64_t kEntryBytesMax = kv::kRealMaxmemoryMin / 4;
+  Requests changes;
+  std::uint64_t bytes = 0;
+  for (LargeValue* value : values_of(client)) {
+    if (value->rewritten_bytes() == 0) continue;
+    bytes += value->rewritten_bytes();
+    Request& change = changes.emplace_back(value->change(rng_));
+    change.words = hidden_in_script(std::move(change.words));
+  }
+  const Monitor& monitor = world_.cluster().monitor();
+  const Index before = monitor.committed();
+  if (!send(rng_.pick(nodes_), changes).are_complete) return;
+  if (bytes > (monitor.committed().value() - before.value()) * kEntryBytesMax)
+    throw World::Violation("one log entry has rewritten much of the data");
 }
 
 void LargeValueClients::run_until(const World::Condition& is_over) {
@@ -92,9 +113,11 @@ void LargeValueClients::run_until(const World::Condition& is_over) {
   for (std::size_t client = 0; client < kClients; ++client) {
     clients.emplace_back([&, client] {
       while (!world_.run_until(is_over, rng_.mostly_low(1ms, 1500ms))) {
-        const Requests requests = draw_pipeline(client);
-        const bool wraps_commands = rng_.chance(0.5);
-        send(rng_.pick(nodes_), requests, wraps_commands);
+        if (rng_.chance(0.1)) {
+          change_all_in_scripts(client);
+        } else {
+          send_random_pipeline(client);
+        }
       }
     });
   }
@@ -179,7 +202,7 @@ LargeValue::Outcome LargeValueClients::outcome_of(std::optional<resp::Value> rep
                                                   Instant sent_at, Answers& answers) {
   if (reply && !reply->is_error()) {
     world_.counters().add("disks: requests executed");
-    return {.reply = std::move(reply)};
+    return {.reply = std::move(reply), .has_lost_machine = world_.has_lost_machine()};
   }
   answers.are_complete = false;
   if (!reply) return {.is_unknown = true};

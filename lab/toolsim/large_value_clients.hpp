@@ -48,7 +48,8 @@ class LargeValueClients {
   static constexpr std::size_t kClients = 2;
 
   std::vector<LargeValue*> values_of(std::size_t client) const;
-  Requests draw_pipeline(std::size_t client);
+  void send_random_pipeline(std::size_t client);
+  void change_all_in_scripts(std::size_t client);
   Answers send(NodeId node, std::span<const Request> requests, bool wraps_commands = false);
   LargeValue::Outcome outcome_of(std::optional<resp::Value> reply, NodeId node, Instant sent_at,
                                  Answers& answers);

@@ -157,11 +157,14 @@ class ListValue final : public LargeValue {
             [this, number](const Outcome& outcome) { pushed(number, outcome); }};
   }
 
+  std::size_t rewritten_bytes() const override { return bytes_ / kElements * length_.known; }
+
   Request trim(Rng& rng) override {
     if (rng.chance(0.5))
       return {{"LTRIM", key_, "1", "-1"}, [this](const Outcome& outcome) { shortened(outcome); }};
     return {{"LPOP", key_}, [this](const Outcome& outcome) {
               shortened(outcome);
+              if (outcome.reply) ++returnable_pops_;
               const std::string popped = outcome.reply ? client::text_in(*outcome.reply) : "";
               if (!popped.empty()) check_element(popped, next_popped_);
             }};
@@ -169,6 +172,7 @@ class ListValue final : public LargeValue {
 
   Request read() override {
     return {{"LRANGE", key_, "0", "-1"}, [this](const Outcome& outcome) {
+              note_lost_machine(outcome);
               if (!outcome.reply) return;
               const client::Words elements = client::texts_in(*outcome.reply);
               check_length(elements.size());
@@ -189,6 +193,7 @@ class ListValue final : public LargeValue {
 
   void pushed(std::uint64_t number, const Outcome& outcome) {
     --pushes_under_way_;
+    note_lost_machine(outcome);
     if (outcome.is_unknown) {
       doubtful_.insert(number);
       ++length_.may_rise;
@@ -202,10 +207,18 @@ class ListValue final : public LargeValue {
   // An element returns to the list if the reply of its pop was not sent. A client may see the list
   // before and after that.
   void shortened(const Outcome& outcome) {
+    note_lost_machine(outcome);
     if (outcome.reply && length_.known > 0) --length_.known;
     if (!outcome.is_unknown) return;
     ++length_.may_fall;
     ++length_.may_rise;
+    may_be_reordered_ = true;
+  }
+
+  // A popped element may return if a machine dies, although the client has got it.
+  void note_lost_machine(const Outcome& outcome) {
+    if (!outcome.has_lost_machine || returnable_pops_ == 0) return;
+    length_.may_rise += std::exchange(returnable_pops_, 0);
     may_be_reordered_ = true;
   }
 
@@ -227,6 +240,7 @@ class ListValue final : public LargeValue {
   std::uint64_t pushes_under_way_ = 0;
   std::uint64_t next_number_ = kElements;
   std::uint64_t next_popped_ = 0;
+  std::uint64_t returnable_pops_ = 0;
   bool may_be_reordered_ = false;
   std::set<std::uint64_t> acknowledged_;
   std::set<std::uint64_t> doubtful_;
@@ -255,6 +269,8 @@ class ReplacedValue final : public LargeValue {
               if (outcome.reply) check(client::text_in(*outcome.reply));
             }};
   }
+
+  std::size_t rewritten_bytes() const override { return 0; }
 
  private:
   static constexpr const char* kLifetimeSeconds = "86400";

@@ -26,6 +26,7 @@ class LargeValue {
   struct Outcome {
     std::optional<resp::Value> reply = {};  // empty unless the request is known to be executed
     bool is_unknown = false;
+    bool has_lost_machine = false;  // see World::has_lost_machine()
   };
   struct Request {
     client::Words words;
@@ -41,6 +42,8 @@ class LargeValue {
   // Returns a command that creates the key. It has no effect if it is executed again.
   virtual client::Words creation() const = 0;
   virtual Request change(Rng& rng) = 0;
+  // A change of a part rewrites at least about this much. Zero if changes replace the whole value.
+  virtual std::size_t rewritten_bytes() const { return bytes_; }
   // Returns a change that works on a full disk, or else a read.
   virtual Request trim(Rng& /*rng*/) { return read(); }
   virtual Request read() = 0;

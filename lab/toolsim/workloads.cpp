@@ -31,6 +31,7 @@ const Workload* workload_of_seed(std::uint64_t seed, std::size_t shards) {
   if (seed / 2 % 25 == 22) return &kBucketWorkload;
   if (seed / 2 % 25 == 23) return &kRetriesWorkload;
   if (seed / 2 % 25 == 20) return &kQueuesWorkload;
+  if (seed % 50 == 35 && shards == 1) return &kDisksWorkload;
   if (seed / 2 % 5 != 1 && seed / 2 % 5 != 4) return nullptr;
   std::vector fitting(kWorkloads.begin(), kWorkloads.end());
   std::erase(fitting, &kSearchWorkload);

@@ -29,7 +29,7 @@ inline constexpr std::string_view kNoWorkload = "none";
 // Returns the plan for a seed. Unless the arguments say otherwise:
 // - Even seeds have shards.
 // - Seeds that end in 2, 3, 8 or 9 rotate through the ordinary workloads.
-// - Some other seeds run `search` (a tenth of all seeds), `reads` or `bucket`.
+// - Some other seeds run `search` (a tenth of all seeds), `reads`, `bucket` or `disks`.
 // The plan gets a number of shards that its workload allows. Three tenths of the seeds have data
 // tiering.
 Plan plan_of_seed(std::uint64_t seed, std::string_view workload = {},

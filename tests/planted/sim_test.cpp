@@ -264,6 +264,18 @@ constexpr auto kHuntsInTiering = std::to_array<Hunt>({
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering),
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
+constexpr auto kHuntsOnSmallDisks = std::to_array<Hunt>({
+    {Bug("disk-brake-off"), 200, "disks"},
+    {Bug("allowance-ignored"), 200, "disks"},
+    {Bug("exhausted-node-takes-writes"), 100, "disks"},
+    {Bug("fullest-disk-sets-room"), 50, "disks"},
+    {Bug("room-without-floor"), 100, "disks"},
+    {Bug("small-learner-promoted"), 50, "disks"},
+});
+
+INSTANTIATE_TEST_SUITE_P(OnSmallDisks, PlantedInSwarm, testing::ValuesIn(kHuntsOnSmallDisks),
+                         [](const auto& hunt) { return name_of(hunt.param.bug); });
+
 INSTANTIATE_TEST_SUITE_P(WithoutFolders, PlantedInSwarm,
                          testing::Values(Hunt{Bug("blocked-leader-steps-down"), 100},
                                          Hunt{Bug("read-refusal-not-reported"), 200}),

@@ -111,6 +111,14 @@ TEST(SeedsWithTools, DamagedNodeBesideASuspect_TheClusterRecovers) {
   EXPECT_EQ(run(plan_of_seed(201, "unknown")).violation, std::nullopt);
 }
 
+TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
+  const Counters counters =
+      run_seeds(1, 12, [](std::uint64_t seed) { return plan_of_seed(seed, "disks"); });
+  EXPECT_TRUE(counters.counts().contains("disks: deleting keys has ended the trouble"));
+  EXPECT_TRUE(counters.counts().contains("disks: a newcomer was too small"));
+  EXPECT_EQ(plan_of_seed(35).workloads.at(0).name, "disks");
+}
+
 TEST(SeedsWithTools, WithoutShards_BreakNothing) {
   for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
     const Counters counters =
