@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from admin.chores import await_equal_digests
-from harness import Cluster, Error, wait_until
+from harness import Cluster, Error, repeating, wait_until
 from harness.marks import shapeless
 from tiering.mixed_changes import HIDDEN_SETBIT, MixedChanges, fill_room
 from tiering.values import SMALL, await_figure, figure, in_batches, load, mount_tmpfs, write_of, wrong_among
@@ -39,8 +39,13 @@ def take_free_space(node):
 
 
 def keep_full(node):
-    """Fills the disk until the node says so, because it first gives up its spare files."""
-    wait_until("a full disk", lambda: take_free_space(node) or "the disk is full" in node.log())
+    """Fills the disk until the node says so, and has no spare files left to give up."""
+    def is_full():
+        has_spare_files = any((node.data / "log").glob("*.spare.tmp"))
+        take_free_space(node)
+        return not has_spare_files and str(node.ask("SET", "probe", "value")).startswith(("MISCONF", "OOM"))
+
+    wait_until("a full disk", is_full)
 
 
 def load_bitmaps(node):
@@ -114,6 +119,17 @@ class TestFullDisks:
         take_free_space(cluster[1])
         cluster.start()
         assert cluster[1].ask("GETRANGE", 0, -1, -1) == "x" and cluster[1].ask("DEL", 1) == 1
+
+    def test_OtherProgramKeepsWritingDuringAStart_TheReplayHasRoom(self, on_disks):
+        cluster = on_disks(700, options=["--snapshot-log-bytes=1gb"])
+        client = cluster[1].connect()
+        for key in range(150):
+            client.must("SETRANGE", key, 999_999, "x")
+        cluster.kill()
+        take_free_space(cluster[1])
+        with repeating(lambda: take_free_space(cluster[1]), 0.005):
+            cluster.start()
+            assert cluster[1].ask("GETRANGE", 149, -1, -1) == "x" and cluster[1].ask("DEL", 1) == 1
 
     def test_OneFollowersDiskIsFull_NothingIsEvictedOrRefusedAndItCatchesUp(self, on_disks):
         cluster = on_disks(220, 220, 220, options=["--maxmemory-policy=allkeys-lru"])

@@ -146,7 +146,13 @@ storage::IoResult<void> ColdFolder::write(storage::File& file, std::uint64_t off
                                           std::string_view bytes) {
   storage::ReserveLoan loan =
       may_use_reserve_ ? storage::ReserveLoan(*disk_, data_dir_) : loan_of_spare_files();
-  auto written = loan.run(bytes.size(), [&] { return file.write_at(offset, bytes); });
+  auto written = loan.run(bytes.size(), [&] {
+    for (;;) {
+      auto done = file.write_at(offset, bytes);
+      const bool lacks_space = !done && done.error().kind == storage::IoError::Kind::kNoSpace;
+      if (!lacks_space || !shrink_unlisted(bytes.size())) return done;
+    }
+  });
   if (written) written = file.sync();
   if (!written) std::ignore = file.shrink(offset);  // only frees space
   return written;
@@ -216,6 +222,30 @@ void ColdFolder::remove_unused() {
     const auto removed = is_there ? disk_->remove_durably(file.path()) : storage::IoResult<void>();
     return removed || removed.error().kind == storage::IoError::Kind::kNotFound;
   });
+}
+
+void ColdFolder::remove_unlisted() {
+  const bool is_full = free_bytes() < std::max(reserve_bytes() / 2, options_.file_bytes);
+  for (const auto& [id, file] : files_) {
+    if (!is_full || file->use_count() > 1 || file->is_spare) continue;
+    file->is_spare = true;
+    unlisted_.push_back(id);
+  }
+  remove_unused();
+}
+
+// Returns false if no such file has space left.
+bool ColdFolder::shrink_unlisted(std::uint64_t bytes) {
+  for (; !unlisted_.empty(); unlisted_.pop_back()) {
+    const auto found = files_.find(unlisted_.back());
+    if (found == files_.end()) continue;
+    OpenColdFile& file = *found->second;
+    if (!file.is_spare || file.use_count() > 1 || file.bytes == 0) continue;
+    const auto opened = disk_->open(file.path(), storage::OpenMode::kWrite);
+    file.bytes -= std::min(file.bytes, bytes);
+    if (opened && (*opened)->shrink(file.bytes)) return true;
+  }
+  return false;
 }
 
 void ColdFolder::sacrifice(OpenColdFile& file) {

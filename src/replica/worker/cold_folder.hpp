@@ -35,7 +35,8 @@ class OpenColdFile final : public kv::ColdFile {
 
   // Only the thread of the ColdFolder uses these fields.
   std::uint64_t bytes = 0;  // of the header and the durable records
-  // The file was received from another node, and is kept for a snapshot that may still come.
+  // The file was received from another node, and is kept for a snapshot that may still come; or see
+  // ColdFolder::remove_unlisted().
   bool is_spare = false;
 
  private:
@@ -85,6 +86,10 @@ class ColdFolder final : public kv::ColdStorage {
 
   // Deletes the files that nobody else refers to, except for spare ones.
   void remove_unused();
+  // Does the same at a start, unless the disk is full. The replay of the log must write the values
+  // of these files again, and the program that fills the disk would take their space first. So they
+  // become spare files, and shrink as append() needs their space.
+  void remove_unlisted();
   // Deletes a file although stubs or a snapshot may need it.
   void sacrifice(OpenColdFile& file);
   // Creates the folder, unless it exists.
@@ -104,6 +109,7 @@ class ColdFolder final : public kv::ColdStorage {
 
  private:
   storage::IoResult<void> begin_file();
+  bool shrink_unlisted(std::uint64_t bytes);
   storage::IoResult<void> write(storage::File& file, std::uint64_t offset, std::string_view bytes);
 
   storage::Disk* disk_;
@@ -114,6 +120,7 @@ class ColdFolder final : public kv::ColdStorage {
   std::shared_ptr<kv::LoadedValues> loaded_ = std::make_shared<kv::LoadedValues>();
   Files files_;
   std::optional<std::uint64_t> appended_;
+  std::vector<std::uint64_t> unlisted_;  // the ids of the files that remove_unlisted() has kept
   bool may_use_reserve_ = false;
 };
 

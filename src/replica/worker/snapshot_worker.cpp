@@ -302,7 +302,7 @@ SnapshotWorker::load_newest() {
   if (auto opened = cold_.load(); !opened) return std::unexpected(opened.error());
   const auto newest = store_.newest();
   if (!newest) {
-    cold_.remove_unused();
+    cold_.remove_unlisted();
     return std::nullopt;
   }
   const bool had_files = !cold_.files().empty();
@@ -315,7 +315,7 @@ SnapshotWorker::load_newest() {
   if (!loader.finish(meta)) return std::unexpected(storage::incomplete_state(newest->path));
   keep_files(newest->id, cold_.adopt(loader.builder.listed_files()));
   if (had_files) store_.keep_only_newest();  // an older snapshot may list the files that go now
-  cold_.remove_unused();
+  cold_.remove_unlisted();
   return result::LoadedSnapshot{newest->id, std::move(meta), std::move(*loader.state),
                                 loader.builder.has_cooled()};
 }
