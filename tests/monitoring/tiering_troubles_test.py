@@ -9,7 +9,7 @@ from harness import Cluster, Error, Store, wait_until
 from harness.marks import shapeless
 from monitoring.doctor import await_answer
 from monitoring.watching import Browser, get, metrics, url
-from tiering.values import SMALL, await_figure, cold_files, figure, in_batches, load, mount_tmpfs, wrong_among
+from tiering.values import SMALL, await_figure, cold_files, in_batches, load, mount_tmpfs, wrong_among
 
 pytestmark = shapeless("the tests damage or fill the disks of certain nodes")
 AT_ONCE = ("--data-tiering=yes", "--cool-at-once=yes")
@@ -54,22 +54,24 @@ def expect_on_page(node, problem, in_card):
 
 
 def lose_cold_files(cluster, node):
-    """Restarts the node without its cold files. Returns the number of values that were in them."""
     node.connect().must("RAFT", "SNAPSHOT")
     node.kill()
     shutil.rmtree(node.data / "cold")
     cluster.start()
-    return figure(node, "cold_keys")
 
 
 class TestDamage:
     def test_NobodyReadsTheLostValues_AllAreCounted(self, start):
         cluster = start(1, *AT_ONCE)
+        batches = list(in_batches(range(100_000), 10_000))
         with cluster[1].connect() as client:
-            for batch in in_batches(range(100_000), 10_000):
+            for batch in batches:
                 client.must("MSET", *(word for number in batch for word in (number, "value")))
-        lost = lose_cold_files(cluster, cluster[1])
-        assert lost > 1 << 16, "the repair remembers no more keys"
+        lose_cold_files(cluster, cluster[1])
+        await_figure(cluster[1], "cold_damaged_keys", lambda keys: keys > 1 << 16)  # more than the repair remembers
+        with cluster[1].connect() as client:
+            lost = sum(isinstance(reply, Error) for batch in batches for reply in client.do_all(
+                [("GET", number) for number in batch]))
         problem = await_problem(cluster, "cold_damage", "Node 1", f" {lost} keys", "Restore a backup")
         assert problem["severity"] == "critical"
         assert metrics(cluster[1])["holdfast_cold_damaged_keys"] == lost
