@@ -149,8 +149,9 @@ std::uint64_t memory_by_summary(const Entry& entry) {
     const std::uint64_t name = in_record - sizeof(double) - sizeof(std::uint32_t);
     bytes += count * (kIndexCellBytes + (name <= kInlineNameMax ? name : sizeof(void*)));
   } else if (entry.type() == Type::kStream) {
-    bytes += sizeof(collection::Stream);
-    bytes -= kSavedInStreamId * count;
+    // The weight counts the name of a consumer twice for each pending entry.
+    bytes = std::min(bytes, entry.record_bytes()) - kSavedInStreamId * count +
+            sizeof(collection::Stream);
   }
   return sizeof(Content) + bytes + bytes / 16;  // the allocator rounds sizes up
 }

@@ -170,7 +170,9 @@ TEST(ColdSizes, SearchForBigKeys_ReadsNothingAndGetsTheRepliesOfHotKeys) {
       }
       return replies;
     };
-    machine.state().keyspace(0).for_each([&](const Entry& entry) {
+    // A sorted set that was loaded has no memory of erased members.
+    const StateMachine loaded = state_from(snapshot_of(machine.state())).value();
+    loaded.keyspace(0).for_each([&](const Entry& entry) {
       const Reply usage = machine.read({"MEMORY", "USAGE", std::string(entry.key())});
       const auto bytes = static_cast<std::uint64_t>(std::get<std::int64_t>(usage.value));
       EXPECT_LT(bytes, 2 * memory_of(entry)) << entry.key();
