@@ -159,6 +159,7 @@ class TestTransfers:
         load(cluster[3], MANY)
         cluster[3].connect().must("RAFT", "SNAPSHOT")
         cluster[3].stop()
+        (cluster[3].data / "other").write_bytes(bytes(shutil.disk_usage(cluster[3].data).free - (50 << 20)))
         cluster.leader().connect().must("FLUSHALL")
         load(cluster.leader(), MANY, 1)
         for node in cluster.running():  # without cold values, a node keeps no log for the absent one
