@@ -6,7 +6,7 @@ from harness import wait_until
 from harness.marks import not_in, started_with
 from tiering.values import SMALL
 
-OTHER_KEYS = 64_000  # four steps of the count
+OTHER_KEYS = 32_000  # four steps of the count
 
 
 @started_with(*SMALL)

@@ -26,8 +26,8 @@ constexpr bool is_full_batch(std::size_t keys, std::size_t key_bytes) {
   return keys >= kBatchKeysMax || key_bytes >= (64U << 10);
 }
 
-// A step of kCountPrefixes visits this many keys, which takes about two milliseconds.
-inline constexpr std::size_t kCountedKeysPerStep = 16'000;
+// A step of kCountPrefixes visits this many keys, which takes a millisecond or two.
+inline constexpr std::size_t kCountedKeysPerStep = 8000;
 // Whether FT.CREATE with these prefixes may have to visit more keys than one step does, after
 // `steps` steps. The result is equal on all replicas.
 bool may_need_counting(const Keyspace& keyspace, Args prefixes, std::uint64_t steps);
