@@ -56,7 +56,9 @@ struct Replica::State {
     const Index before = core.membership_index();
     members.set_unfit(core, learners.find_unfit());
     members.step(now, core);
-    if (core.membership_index() != before) proposer.set_known_rules(0);
+    if (core.membership_index() == before) return;
+    proposer.set_known_rules(0);
+    members.set_unfit(core, learners.find_unfit());  // the change may let a learner join
   }
   void follow_disks();
   void step_tiering();

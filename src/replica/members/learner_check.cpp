@@ -11,10 +11,14 @@ void LearnerCheck::add_to(wire::Report& report, const kv::MemberRoom& own) {
   if (own.disk_bytes != 0) report.disk_room_bytes = own.disk_bytes;
 }
 
-// Only a complete report has the wall clock.
+// Only a complete report has the serving state. A hello counts as a report that has just the wall
+// clock. It may come from a new process with another disk.
 void LearnerCheck::receive(NodeId peer, const wire::Report& report) {
-  if (!report.unix_ms) return;
-  rooms_[peer] = {report.memory_room_bytes.value_or(0), report.disk_room_bytes.value_or(0)};
+  if (report.serving) {
+    rooms_[peer] = {report.memory_room_bytes.value_or(0), report.disk_room_bytes.value_or(0)};
+  } else if (report.unix_ms) {
+    rooms_.erase(peer);
+  }
 }
 
 std::map<NodeId, std::string> LearnerCheck::find_unfit() const {

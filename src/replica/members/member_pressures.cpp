@@ -83,11 +83,16 @@ std::optional<kv::Reply> MemberPressures::refuse_exhausted(const kv::Call& write
   for (const auto& [peer, told] : peers_) {
     if (own_ != ColdPressure::kExhausted && told.pressure == ColdPressure::kExhausted) node = peer;
   }
+  std::string absent;  // with these voters, a quorum might have room
+  for (const raft::Member& member : core_.membership().members) {
+    if (own_ != ColdPressure::kExhausted && member.votes && !pressure_of(member.id))
+      absent += fmt::format(", and node {} is down", member.id.value());
+  }
   return kv::Reply::error(
       resp::ErrorCode::kDiskFull,
-      {fmt::format("the disk of node {} takes no more cold values, and these fill its memory: "
+      {fmt::format("the disk of node {} takes no more cold values, and these fill its memory{}: "
                    "until that ends, delete whole keys, for example with DEL",
-                   node.value())});
+                   node.value(), absent)});
 }
 
 }  // namespace holdfast::replica
