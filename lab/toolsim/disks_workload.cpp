@@ -19,7 +19,7 @@ using replica::MemberRequest;
 
 // The memory-limit of a node, of which the process may use 11/16 for its heap, and 1/16 for one
 // request. The latter suffices for a transaction on three values.
-constexpr std::uint64_t kMemoryLimit = kv::kRealMaxmemoryMin * 5 / 2;
+constexpr std::uint64_t kMemoryLimit = kv::kRealMaxmemoryMin * 9 / 4;
 constexpr std::uint64_t kHeapBytesMax = kMemoryLimit / 16 * (11 + 1);
 // A node needs this long to measure its disk, and to tell the others about it.
 constexpr Duration kRoomSettles = 4s;
@@ -120,7 +120,10 @@ class DisksTrial {
     trouble_quorum();
     for (const NodeId node : voters_) end_trouble(node);
     await_recovery(voters_);
-    await([&] { return limit_bytes() > room / 10 * 9; }, "the room does not come back");
+    const auto has_room_again = [&] {
+      return limit_bytes() > room - room / 16 && current_state().tiering().disk_floor == 0;
+    };
+    await(has_room_again, "the room does not come back");
     excused_ = Excused::kNothing;
     with_clients([this] { world_.run_for(500ms); });
     grow_to(target);
@@ -265,9 +268,11 @@ class DisksTrial {
   void outgrow_room() {
     excused_ = Excused::kOutOfMemory;
     const std::size_t kept = clients_.size();
-    for (std::size_t rounds = kept / 4; rounds > 0 && clients_.add_values(); --rounds) {
-    }
-    if (data_bytes() < limit_bytes() / 5 * 4) fail("a store is full far below its limit");
+    bool is_full = false;
+    while (!is_full && clients_.size() < 2 * kept) is_full = !clients_.add_values();
+    if (is_full && data_bytes() < limit_bytes() / 5 * 4)
+      fail("a store is full far below its limit");
+    clients_.allow_eviction();
     with_clients([this] { world_.run_for(3s); });
     clients_.delete_newest(clients_.size() - kept);
     count("the data has outgrown its room");
@@ -288,13 +293,24 @@ class DisksTrial {
     count("all disks were full");
   }
 
+  // A node accepts writes when its reserve is whole, and as much again is free. So deleting keys
+  // can't help a node that has had less data than that.
+  bool can_free_enough(NodeId node) const {
+    constexpr std::uint64_t kLogBytes = 256 << 10;
+    VirtualDisk& disk = cluster_.process(node).disk();
+    return disk.reserved() + disk.space_left() > 2 * (disk.space(kFolder).size / 16) + kLogBytes;
+  }
+
   // Follows the steps of docs/failures.md.
   void delete_until_writes_succeed() {
+    std::vector<NodeId> nodes = voters_;
+    std::erase_if(nodes, [this](NodeId node) { return !can_free_enough(node); });
+    if (2 * nodes.size() <= voters_.size()) return;
     const std::size_t step = clients_.size() / rng_.between(2, 6) + 1;
     const auto accepts_writes = [this](NodeId node) {
       return Talk({&cluster_, node}).ask({{"SET", "probe", std::string(1000, 'p')}}).has_value();
     };
-    for (const Instant end = world_.deadline(); !std::ranges::all_of(voters_, accepts_writes);) {
+    for (const Instant end = world_.deadline(); !std::ranges::all_of(nodes, accepts_writes);) {
       if (world_.now() > end) fail("deleting keys does not end the trouble of full disks");
       clients_.delete_newest(step);
       for (const NodeId node : voters_) Talk({&cluster_, node}).ask({{"RAFT", "SNAPSHOT"}});

@@ -119,6 +119,12 @@ TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
   EXPECT_EQ(plan_of_seed(35).workloads.at(0).name, "disks");
 }
 
+// In these seeds, a newcomer caught up before it had reported that its disk is too small.
+TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
+  for (const std::uint64_t seed : {60, 66})
+    EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
+}
+
 TEST(SeedsWithTools, WithoutShards_BreakNothing) {
   for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
     const Counters counters =
