@@ -24,9 +24,11 @@ void LearnerCheck::receive(NodeId peer, const wire::Report& report) {
 std::map<NodeId, std::string> LearnerCheck::find_unfit() const {
   std::map<NodeId, std::string> unfit;
   if (!machine_.tiering().is_on || !core_.is_leader()) return unfit;
+  // A new leader may still be replaying its log, and does not know the size of the data then.
+  const bool knows_data = core_.log().term_at(machine_.applied_index()) == core_.term();
   for (const raft::Member& member : core_.membership().members) {
     if (member.votes || !member.joins) continue;
-    const auto room = rooms_.find(member.id);
+    const auto room = knows_data ? rooms_.find(member.id) : rooms_.end();
     std::string shortage = room == rooms_.end() ? "" : shortage_of(member.id, room->second);
     if (room == rooms_.end() || !shortage.empty()) unfit.emplace(member.id, std::move(shortage));
   }
