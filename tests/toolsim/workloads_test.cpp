@@ -119,9 +119,12 @@ TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
   EXPECT_EQ(plan_of_seed(35).workloads.at(0).name, "disks");
 }
 
-// In these seeds, a newcomer caught up before it had reported that its disk is too small.
+// These seeds found the following bugs, in this order:
+// - A newcomer became a voter before it had reported that its disk is too small.
+// - A leader that was replaying its log compared a newcomer's room with a part of the data.
+// - A node did not start on a full disk, although files that it no longer needed filled it.
 TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {60, 66})
+  for (const std::uint64_t seed : {66, 118, 165})
     EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
 }
 

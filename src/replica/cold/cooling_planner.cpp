@@ -41,7 +41,10 @@ kv::LoadingMemory CoolingPlanner::loading_memory(const TieringConfig& config,
                                                  const MemoryLimits& limits) {
   const std::uint64_t maxmemory = limits.maxmemory;
   if (maxmemory == 0) return {config.loading_bytes_max, UINT64_MAX};
-  return {std::min(config.loading_bytes_max, maxmemory - maxmemory / 4), last_bytes_of(limits)};
+  // A node stops applying entries only after a request has passed its limit, and must be able to
+  // load a snapshot of that state.
+  return {std::min(config.loading_bytes_max, maxmemory - maxmemory / 4),
+          last_bytes_of(limits) + limits.request_bytes_max};
 }
 
 bool CoolingPlanner::is_eager() const {

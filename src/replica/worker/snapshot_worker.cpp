@@ -39,6 +39,22 @@ struct StateLoader {
   bool is_newer = false;  // the snapshot needs a newer version of Holdfast
 };
 
+// Returns the cold files that the snapshot lists, or nothing if it is not sound.
+std::optional<std::vector<kv::ListedFile>> files_listed_in(storage::Disk& disk,
+                                                           const std::string& path) {
+  kv::StateReader reader(kv::StateReader::Stubs::kAccepted);
+  std::vector<kv::ListedFile> listed;
+  const auto header = storage::read_snapshot(disk, path, [&](std::string_view chunk) {
+    auto contents = reader.read(chunk);
+    if (!contents) return false;
+    if (auto* files = std::get_if<std::vector<kv::ListedFile>>(&*contents))
+      listed = std::move(*files);
+    return true;
+  });
+  if (!header || !reader.is_complete()) return std::nullopt;
+  return listed;
+}
+
 storage::StorageError needs_newer_version(const std::string& path) {
   return {storage::StorageError::Kind::kForeign,
           path + " was written by a newer version of Holdfast. Start this node with that version."};
@@ -307,8 +323,18 @@ SnapshotWorker::load_newest() {
   }
   const bool had_files = !cold_.files().empty();
   StateLoader loader(limits_, cold_loading(cold_options_.memory));
-  auto header = storage::read_snapshot(*disk_, newest->path,
-                                       [&](std::string_view chunk) { return loader.add(chunk); });
+  const auto add = [&](std::string_view chunk) { return loader.add(chunk); };
+  auto header = storage::read_snapshot(*disk_, newest->path, add);
+  // On a full disk, the load may need the space of the files that the snapshot does not list. That
+  // list is at its end, so it takes a pass of its own.
+  const bool lacks_space = !header && had_files && !loader.builder.cooling_failure().empty();
+  if (const auto listed = lacks_space ? files_listed_in(*disk_, newest->path) : std::nullopt) {
+    loader = StateLoader(limits_, cold_loading(cold_options_.memory));
+    const kv::ColdFiles kept = cold_.adopt(*listed);
+    store_.keep_only_newest();
+    cold_.remove_unlisted();
+    header = storage::read_snapshot(*disk_, newest->path, add);
+  }
   if (loader.is_newer) return std::unexpected(needs_newer_version(newest->path));
   if (!header) return std::unexpected(loader.cause_of(header.error()));
   raft::SnapshotMeta& meta = header->meta;
