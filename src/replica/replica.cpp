@@ -213,6 +213,8 @@ void Replica::set_disk_room(storage::DiskRoom room) {
 }
 
 void Replica::set_disk_bytes(DiskBytes bytes) {
+  // Other programs have freed space. Garbage would fill it while no snapshot is tried.
+  if (bytes.now - bytes.now / 8 > state_->disk_bytes.now) state_->snapshots.maker().end_pause();
   state_->disk_bytes = bytes;
 }
 

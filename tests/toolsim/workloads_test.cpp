@@ -123,8 +123,9 @@ TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
 // - A newcomer became a voter before it had reported that its disk is too small.
 // - A leader that was replaying its log compared a newcomer's room with a part of the data.
 // - A node did not start on a full disk, although files that it no longer needed filled it.
+// - A disk that had room again was filled during the pause after a failed snapshot.
 TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {66, 118, 165})
+  for (const std::uint64_t seed : {66, 118, 165, 216})
     EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
 }
 

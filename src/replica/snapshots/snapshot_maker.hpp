@@ -86,6 +86,8 @@ class SnapshotMaker {
   bool is_disk_full() const { return is_disk_full_; }
   // While writers wait for the space that a snapshot frees, it is made at full speed.
   void set_awaited(bool is_awaited) { is_awaited_ = is_awaited; }
+  // Ends the pause after a failed snapshot, because the cause may have passed.
+  void end_pause() { not_before_ = Instant(); }
   // While files of the data folder are lost, the newest snapshot may be one of them.
   void set_files_lost(bool are_lost) { are_files_lost_ = are_lost; }
   bool are_files_lost() const { return are_files_lost_; }
