@@ -114,6 +114,7 @@ void Replica::State::step_tiering() {
             .is_disk_full = disk.is_full(),
             .are_files_lost = disk.are_files_lost(),
             .may_need_snapshot = !is_current || snapshots.is_receiving(),
+            .is_replaying = !writes.has_opened() && backlog.has_entries(),
             .is_making_snapshot = snapshots.maker().is_making(),
             .snapshot_bytes = cooling.is_active() ? snapshots.maker().bytes_to_come(machine) : 0,
             .disk_bytes = disk_bytes.now});

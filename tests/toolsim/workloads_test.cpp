@@ -125,7 +125,7 @@ TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
 // - A node did not start on a full disk, although files that it no longer needed filled it.
 // - A disk that had room again was filled during the pause after a failed snapshot.
 TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {66, 118, 165, 216})
+  for (const std::uint64_t seed : {66, 118, 165, 216, 340})
     EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
 }
 

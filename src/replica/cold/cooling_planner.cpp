@@ -151,6 +151,7 @@ void CoolingPlanner::tidy(Instant now) {
       .scanned_bytes = scans ? std::optional(config_.tiering.scanned_bytes) : std::nullopt,
       .is_disk_full = situation_.is_disk_full,
       .drops_spare_files = !situation_.may_need_snapshot,
+      .is_replaying = situation_.is_replaying,
       .is_disk_tight = brake_.is_tight(),
       .kept_free_bytes = brake_.kept_free_bytes()});
 }

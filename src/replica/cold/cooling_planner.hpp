@@ -25,6 +25,7 @@ class CoolingPlanner {
     bool is_disk_full = false;
     bool are_files_lost = false;     // the folder may belong to another node, so nothing is written
     bool may_need_snapshot = false;  // this node may have to receive a snapshot
+    bool is_replaying = false;       // see job::TidyColdFiles
     bool is_making_snapshot = false;
     std::uint64_t snapshot_bytes = 0;       // see SnapshotMaker::bytes_to_come()
     std::uint64_t disk_bytes = UINT64_MAX;  // see DiskBytes::now

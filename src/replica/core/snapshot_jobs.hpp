@@ -127,6 +127,7 @@ struct TidyColdFiles {
   std::optional<std::size_t> scanned_bytes = 0;  // nullopt: no file is examined
   bool is_disk_full = false;
   bool drops_spare_files = false;  // this node needs no snapshot from another one
+  bool is_replaying = false;       // it applies entries from before its start
   // These two come from the DiskBrake.
   bool is_disk_tight = false;
   std::uint64_t kept_free_bytes = 0;

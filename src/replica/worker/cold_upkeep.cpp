@@ -29,7 +29,8 @@ std::uint64_t room_for_one_file(const ColdFolder& folder, const job::TidyColdFil
   const bool awaits_snapshot = std::ranges::any_of(
       listed | std::views::values, [](const auto& file) { return file->live_bytes() == 0; });
   const std::uint64_t free = folder.free_bytes();
-  if (job.is_disk_full) return free + (awaits_snapshot ? 0 : folder.reserve_bytes() / 2);
+  if (job.is_disk_full)
+    return free + (awaits_snapshot && !job.is_replaying ? 0 : folder.reserve_bytes() / 2);
   return free - (awaits_snapshot ? std::min(free, job.kept_free_bytes) : 0);
 }
 
@@ -90,6 +91,9 @@ result::ColdFilesTidied ColdUpkeep::run(ColdFolder& folder, const job::TidyColdF
 }
 
 // The emptiest files go first, because they free the most space for each byte that is copied.
+//
+// A replay on a full disk has only the space that the previous process has left, and may lack that
+// for a snapshot. So it empties only unlisted files, whose space is free at once.
 void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const job::TidyColdFiles& job,
                                        const kv::ColdFiles& listed) {
   const std::uint64_t small_bytes = folder.options().file_bytes / 8;
@@ -99,6 +103,7 @@ void ColdUpkeep::choose_files_to_empty(ColdFolder& folder, const job::TidyColdFi
   for (const auto& file : folder.files() | std::views::values) {
     if (file->is_being_emptied() && !file->is_suspect()) to_copy += file->live_bytes();
     if (file->is_being_emptied() || file->is_suspect() || file->live_bytes() == 0) continue;
+    if (job.is_disk_full && job.is_replaying && listed.contains(file->id())) continue;
     files.push_back(file.get());
     bytes += file->bytes;
     garbage += garbage_in(*file);
