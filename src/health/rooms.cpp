@@ -104,7 +104,7 @@ std::string shortage_at(NodeId node, const Facts& member, const TieringNeeds& ne
   return fmt::format(
       "the data takes {}, and the disk of node {} has room for {}, so {}. {}, or delete keys",
       size_text(needs.disk_bytes), node.value(), disk_room_text(member, disk), effect,
-      has_other_files(room) ? "Delete those files, enlarge the disk" : "Enlarge the disk");
+      has_other_files(room) ? "Free space on that disk, enlarge it" : "Enlarge the disk");
 }
 
 // A member of 0.7.0 reports no needs.
@@ -183,7 +183,7 @@ Problem room_problem(const Member& member, std::uint64_t data_bytes) {
                   sizes),
       fmt::format("{} While its disk is full, the node falls behind. It catches up by itself.{}",
                   is_too_small ? "Enlarge its disk, or delete keys."
-                               : "Delete those files, or enlarge its disk.",
+                               : "Free space on its disk, or enlarge it.",
                   set_aside_advice(facts.disk))};
 }
 
@@ -199,8 +199,8 @@ std::string why_stays_learner(const View& view, NodeId learner) {
 std::string set_aside_advice(const DiskFacts& disk) {
   if (disk.set_aside_bytes <= disk.size_bytes / 100) return {};
   return fmt::format(
-      " A repair has left {} in the node's data folder, in {}. Delete that if you no longer need "
-      "it.",
+      " A repair has set {} of old data aside, in {} in the node's data folder. Delete it if you "
+      "no longer need it.",
       size_text(disk.set_aside_bytes), disk.set_aside);
 }
 

@@ -42,9 +42,19 @@ void check_cold_reads(NodeId node, const ColdReadFacts& reads, std::vector<Probl
 void check_damage(NodeId node, const TieringFacts& tiering, bool is_alone,
                   std::vector<Problem>& found) {
   if (tiering.damaged_keys == 0 && tiering.halted_at == 0) return;
-  const std::uint64_t keys = std::max<std::uint64_t>(tiering.damaged_keys, 1);
+  const std::uint64_t keys = tiering.damaged_keys;
+  if (keys == 0) {
+    found.push_back({"cold_damage", Problem::Severity::kCritical, node,
+                     fmt::format("Node {} has halted at log entry {}, because it could not read a "
+                                 "cold value.",
+                                 node.value(), tiering.halted_at),
+                     "Its log names the cause, such as the limit of open files. It tries again by "
+                     "itself."});
+    return;
+  }
   std::string text = fmt::format(
-      "Node {} has damaged cold values: it can't read {} {}. Requests for them get TRYAGAIN there.",
+      "Node {} has damaged cold values: it can't read {} {}. Requests for such a key get "
+      "TRYAGAIN there.",
       node.value(), keys, keys == 1 ? "key" : "keys");
   if (tiering.halted_at != 0)
     text += fmt::format(" It has halted at log entry {}, which needs one.", tiering.halted_at);
@@ -106,7 +116,7 @@ void check_large_collections(const View& view, std::vector<Problem>& found) {
   found.push_back(Problem::warning(
       "large_collections",
       fmt::format("Collections that take {} are close to 1 MiB each, above which they can't be "
-                  "cold. If they grow, they fill the memory of node {}, which has room for {}.",
+                  "cold. If they grow, they fill the memory of node {}, which has {} left.",
                   size_text(tiering.large_collection_bytes), smallest->id.value(), size_text(left)),
       "Trim these collections, split them into several keys, or give all nodes more memory. "
       "The status page shows the largest keys."));

@@ -13,6 +13,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::size_t kSampledKeys = 512;
+constexpr std::size_t kSampledKeysWithRoom = 32;  // while half of the memory is free
 
 // Returns null if the chosen key has expired. The choice goes by hash position, so it does not
 // depend on the layout of the tables. REQUIRES: the keyspace has keys.
@@ -26,12 +27,13 @@ const kv::Entry* pick_entry(const kv::Keyspace& keyspace, Prng& prng) {
 
 // Estimates the share of KeyTables::Totals::tierable_memory that no index keeps in memory.
 // REQUIRES: the keyspace has keys.
-double unindexed_share(const kv::Keyspace& keyspace, const kv::ColdRule& rule) {
+double unindexed_share(const kv::Keyspace& keyspace, const kv::ColdRule& rule,
+                       std::size_t samples) {
   const kv::ColdRule without_indexes{.is_on = true};
   Prng prng{1};
   double tierable = 0;
   double coolable = 0;
-  for (std::size_t left = std::min(kSampledKeys, 4 * keyspace.size()); left > 0; --left) {
+  for (std::size_t left = std::min(samples, 4 * keyspace.size()); left > 0; --left) {
     const kv::Entry* entry = pick_entry(keyspace, prng);
     if (entry == nullptr || !without_indexes.covers(*entry)) continue;
     const auto bytes = static_cast<double>(kv::memory_beyond_stub(*entry));
@@ -42,8 +44,8 @@ double unindexed_share(const kv::Keyspace& keyspace, const kv::ColdRule& rule) {
 }
 
 // Returns the memory that tiering would save. That is exact for a database without indexes. The
-// other databases count only if `samples` is set, because their estimate takes some time.
-std::uint64_t coolable_memory(const kv::StateMachine& machine, bool samples) {
+// other databases are estimated from `samples` keys each.
+std::uint64_t coolable_memory(const kv::StateMachine& machine, std::size_t samples) {
   std::uint64_t sum = 0;
   for (const kv::DatabaseCounts& database : machine.databases()) {
     const kv::Keyspace& keyspace = machine.keyspace(database.number);
@@ -53,9 +55,9 @@ std::uint64_t coolable_memory(const kv::StateMachine& machine, bool samples) {
         kv::ColdRule::with_indexes(machine.index_definitions(), database.number, machine.rules());
     if (rule.indexed_prefixes.empty()) {
       sum += bytes;
-    } else if (samples) {
-      sum +=
-          static_cast<std::uint64_t>(static_cast<double>(bytes) * unindexed_share(keyspace, rule));
+    } else {
+      sum += static_cast<std::uint64_t>(static_cast<double>(bytes) *
+                                        unindexed_share(keyspace, rule, samples));
     }
   }
   return sum;
@@ -93,7 +95,8 @@ health::TieringFacts TieringWatch::facts(const replica::TieringStatus& status,
   const std::uint64_t whole = machine.memory() + status.bytes;
   const std::uint64_t limit = memory.max_bytes != 0 ? memory.max_bytes : memory.machine_bytes;
   const bool is_half_full = limit != 0 && std::max(whole, memory.used_bytes) > limit / 2;
-  facts.coolable_bytes = std::min(coolable_memory(machine, is_half_full), whole);
+  facts.coolable_bytes =
+      std::min(coolable_memory(machine, is_half_full ? kSampledKeys : kSampledKeysWithRoom), whole);
   facts.needs = {.memory_bytes = whole - facts.coolable_bytes,
                  .disk_bytes = status.data_bytes,
                  .has_policy = machine.eviction().settings().has_policy()};

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "frontend/requests/data_checks.hpp"
 #include "frontend/requests/shard_checks.hpp"
 #include "kv/core/text.hpp"
 #include "kv/index/index_commands.hpp"
@@ -76,7 +77,9 @@ Verdict IndexRequests::count_prefixes(const ClientCall& call) {
       return Verdict::pass();
   }
   // A queued command gets its refusal when it is queued, because that must fail its transaction.
-  const Verdict verdict = c_.client.transaction.is_open() ? Verdict::pass() : steps_.begin(call);
+  const bool is_queued = c_.client.transaction.is_open();
+  if (is_queued && steps == 0 && refuse_data(c_, call, false)) return Verdict::pass();
+  const Verdict verdict = is_queued ? Verdict::pass() : steps_.begin(call);
   return verdict.passes() ? steps_.send(words, steps + 1) : verdict;
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "frontend/requests/data_requests.hpp"
+#include "frontend/requests/multi_exec.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -37,7 +38,8 @@ Verdict IndexedWrites::ask_pace(const ClientCall& call) {
 
 // A read goes through the log if it follows a write that is not answered yet.
 Verdict ColdWrites::ask_pace(const ClientCall& call) {
-  const bool is_read = call.is_valid() && !may_write(machine_, call);
+  const bool is_read = call.executes_transaction() ? only_reads(client_, call)
+                                                   : call.is_valid() && !may_write(machine_, call);
   if (is_read && replies_.waiting(ReplyQueue::Path::kLog) == 0) return Verdict::pass();
   kv::ColdDemand demand;
   for_each_command(call, client_, [&](const kv::Call& command) {

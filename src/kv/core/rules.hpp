@@ -138,7 +138,8 @@ inline constexpr Feature kPassingValues{10};      // with tiering, a script may 
 inline constexpr Feature kHolds{10};              // a popped element is held until its reply is sent
 // Only the voters' disks limit tiered data, and the files of other programs only at a quorum.
 inline constexpr Feature kQuorumRoom{10};
-inline constexpr Feature kEntryAllowance{10};     // with tiering, a batch ends early if its entry rewrites too much
+// With tiering, a batch ends early if its entry changes too many bytes of values that may be cold.
+inline constexpr Feature kEntryAllowance{10};
 inline constexpr Feature kRecordBytes{10};        // the room on disk counts the bytes of the values' records
 inline constexpr Feature kIndexedTypes{10};       // an index keeps only its own type of keys in memory
 inline constexpr Feature kSizesFromStubs{10};     // LLEN, MEMORY USAGE and the like don't count as uses of a value

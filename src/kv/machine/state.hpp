@@ -106,7 +106,6 @@ struct State {
     std::uint64_t draws = 0;         // see Execution
     std::uint32_t command = 0;       // the next one of the batch
     std::size_t command_offset = 0;  // in CommandBatch::commands
-    bool has_executed = false;       // a request of the batch
   };
   std::optional<Pause> pause;
   Allowance allowance;  // of the entry

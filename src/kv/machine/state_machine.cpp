@@ -49,7 +49,6 @@ MemoryBudget tiered(MemoryBudget budget) {
   return budget;
 }
 
-// Scripts can hide cold values from their source node only if the data is too large for the memory.
 Allowance::Limits allowance_for(const State& state) {
   constexpr std::uint64_t kLeastBytes = 64 << 10;
   const Databases& databases = state.databases;
@@ -58,6 +57,7 @@ Allowance::Limits allowance_for(const State& state) {
   if (memory == 0) return {};
   const std::uint64_t disk =
       databases.disk_bytes_max() == 0 ? UINT64_MAX : databases.disk_bytes_max();
+  // Undeclared values are likely to be cold only once the data exceeds half of the memory.
   return {.written_bytes = std::max(std::min(memory / 8, disk / 32), kLeastBytes),
           .counts_hidden = databases.footprint() > memory / 2};
 }
@@ -188,7 +188,9 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
                       .pop_counts = &pop_counts};
   events.batch_begins(batch.source);
   const Allowance::Scope counted(allowance);
-  bool has_executed = from.has_executed;
+  // The request before which the entry has paused was allowed already. A halt may have counted a
+  // part of it since.
+  bool has_executed = false;
   Reader in(batch.commands.substr(from.command_offset));
   for (std::uint32_t i = from.command; i < batch.count; ++i) {
     if (i % kPrefetchMax == 0 && databases.size() >= kPrefetchKeysMin)
@@ -205,10 +207,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
     const bool may_go_on = work_done < work_end && !events.wants_pause_before(call);
     if (may_go_on) events.executing();
     if (!may_go_on || !try_execute(batch, call, execution, source.next_seq)) {
-      pause = {.draws = execution.draws,
-               .command = i,
-               .command_offset = offset,
-               .has_executed = has_executed};
+      pause = {.draws = execution.draws, .command = i, .command_offset = offset};
       return;
     }
     has_executed = true;

@@ -130,6 +130,8 @@ Reply do_set_room(Execution& execution, Args args) {
   if (!tiering.is_on) return Reply::ok();
   const std::uint64_t data_bytes = execution.databases.disk_bytes(execution.rules);
   tiering.set_members(members, voters, leads, data_bytes);
+  // A node that is still joining writes nothing, so this one is a learner for good.
+  if (has_voters && !voters.contains(NodeId(*node))) tiering.voters.erase(NodeId(*node));
   if (!leads || members.contains(NodeId(*node)))
     tiering.set_room(NodeId(*node), {*memory, *disk, *shared_disk});
   tiering.disk_floor = tiering.settled_floor(data_bytes);

@@ -28,7 +28,7 @@ class Allowance {
     std::uint64_t written_bytes = 0;
     bool counts_hidden = false;  // see note_use()
   };
-  // The cold_work_of() the hidden values of an entry may reach this, about 10 ms.
+  // The limit for an entry's cold_work_of() hidden values; about 10 ms.
   static constexpr std::uint64_t kHiddenWorkMax = 10'000'000;
 
   // While such an object exists, the requests on this thread count toward the allowance.

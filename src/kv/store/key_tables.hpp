@@ -50,8 +50,8 @@ class KeyTables {
     // The memory that tiering could save if no index or feed kept values in memory. It is counted
     // also while tiering is off.
     std::uint64_t tierable_memory = 0;
-    std::uint64_t indexed_memory =
-        0;  // with tiering, the part of that which indexes keep in memory
+    // With tiering, the part of that which indexes keep in memory.
+    std::uint64_t indexed_memory = 0;
     ColdTotals cold = {};
   };
 

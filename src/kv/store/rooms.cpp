@@ -31,7 +31,7 @@ DiskLimit Tiering::limit_of_disks() const {
   std::ranges::sort(shared, std::greater());
   const auto [bytes, id] = shared[shared.size() / 2];
   if (bytes >= limit.bytes) return limit;
-  // A file system needs a little of its disk for itself.
+  // Other programs are blamed only if they take an eighth. Less may be the file system's overhead.
   return {bytes, id, bytes < members.at(id).value_or(MemberRoom()).disk_bytes / 8 * 7};
 }
 
@@ -84,7 +84,7 @@ void Tiering::set_members(const std::set<NodeId>& ids, const std::set<NodeId>& v
   std::erase_if(voters, [&](NodeId id) { return !ids.contains(id); });
 }
 
-// The floor guards against the change that has set it. A later loss of room lowers it as much.
+// The floor only cancels the change that set it. If the rooms shrink later, it falls as much.
 void Tiering::set_room(NodeId member, const MemberRoom& room) {
   const std::uint64_t before = have_all_voters_told() ? limit_of_disks().bytes : 0;
   members[member] = room;
@@ -119,7 +119,12 @@ std::string Tiering::encoded() const {
     out.put(room.value_or(MemberRoom()).memory_bytes);
     out.put(room.value_or(MemberRoom()).disk_bytes);
   }
-  if (voters.empty() && disk_floor == 0) return bytes;
+  const auto has_shared_room = [](const auto& room) {
+    return room && room->shared_disk_bytes != 0;
+  };
+  if (voters.empty() && disk_floor == 0 &&
+      std::ranges::none_of(members | std::views::values, has_shared_room))
+    return bytes;
   out.put(disk_floor);
   for (const auto& [id, room] : members) {
     out.put(static_cast<std::uint8_t>(voters.contains(id)));

@@ -52,7 +52,8 @@ void DeclaredSettings::write_missing() {
   const kv::StateMachine& machine = node_.replica.machine();
   may_be_outdated_ |= tiering_.update(node_.now());
   // A declaration without data-tiering would withdraw one that the log may have, so it must wait.
-  if (tiering_.is_undecided() && node_.raft().log().last_index() > Index(1)) {
+  // This happens only until a snapshot has that setting.
+  if (tiering_.is_undecided()) {
     is_first_turn_ = false;
     return;
   }

@@ -20,7 +20,7 @@ std::uint64_t last_bytes_of(const MemoryLimits& limits) {
   return limits.heap_bytes_max != 0 ? limits.heap_bytes_max : 2 * limits.maxmemory;
 }
 
-// Writers are stopped at maxmemory or below, so the writes under way fit into this much.
+// Halfway from maxmemory to that. The memory above maxmemory is for writes that are in the log.
 std::uint64_t overfull_bytes_of(const MemoryLimits& limits) {
   return std::midpoint(limits.maxmemory, last_bytes_of(limits));
 }
@@ -171,7 +171,7 @@ ColdPressure CoolingPlanner::pressure() const {
   return is_full ? ColdPressure::kExhausted : ColdPressure::kFailing;
 }
 
-// A unit of work stands for at most a byte of memory.
+// A value's work exceeds its bytes, so this also keeps the window below 1/16 of the memory.
 std::uint64_t CoolingPlanner::window_work() const {
   const std::uint64_t work = config_.tiering.window_work;
   return limits_.maxmemory == 0 ? work : std::min(work, limits_.maxmemory / 16 + 1);

@@ -136,9 +136,10 @@ enum class ColdPressure : std::uint8_t {
 // Says how many requests that need cold values this node may have in the log; see
 // frontend::ColdPace.
 struct ColdWindow {
-  std::uint64_t work = 0;         // see kv::ColdDemand; zero if nothing is limited
-  std::uint64_t script_work = 0;  // that scripts have lately hidden, each; see kv::Allowance
-  bool is_closed = false;         // writes must wait, unless they only delete
+  std::uint64_t work = 0;  // see kv::ColdDemand; zero if nothing is limited
+  // The recent work per script for values that it did not declare; see kv::Allowance.
+  std::uint64_t script_work = 0;
+  bool is_closed = false;  // writes must wait, unless they only delete
   bool counts_hot_values = false;
 };
 

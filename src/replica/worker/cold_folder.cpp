@@ -110,7 +110,11 @@ kv::ColdFileRef ColdFolder::file(std::uint64_t id) {
 }
 
 std::uint64_t ColdFolder::freeing_bytes() const {
-  return disk_->space(data_dir_).freeing +
+  return disk_->space(data_dir_).freeing;
+}
+
+std::uint64_t ColdFolder::available_bytes() const {
+  return std::min(free_bytes(), UINT64_MAX / 2) + freeing_bytes() +
          storage::bytes_of_spare_files(*disk_, data_dir_ + "/log");
 }
 
@@ -241,6 +245,12 @@ bool ColdFolder::shrink_unlisted(std::uint64_t bytes) {
     if (found == files_.end()) continue;
     OpenColdFile& file = *found->second;
     if (!file.is_spare || file.use_count() > 1 || file.bytes == 0) continue;
+    // A copy of the folder may share the file by a hard link.
+    if (!disk_->overwrites_in_place(file.path())) {
+      sacrifice(file);
+      unlisted_.pop_back();
+      return true;
+    }
     const auto opened = disk_->open(file.path(), storage::OpenMode::kWrite);
     file.bytes -= std::min(file.bytes, bytes);
     if (opened && (*opened)->shrink(file.bytes)) return true;

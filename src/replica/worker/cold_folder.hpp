@@ -35,8 +35,8 @@ class OpenColdFile final : public kv::ColdFile {
 
   // Only the thread of the ColdFolder uses these fields.
   std::uint64_t bytes = 0;  // of the header and the durable records
-  // The file was received from another node, and is kept for a snapshot that may still come; or see
-  // ColdFolder::remove_unlisted().
+  // The file was received from another node, and is kept for a snapshot that may still come. Or it
+  // is kept at a start, so that the replay can use its space.
   bool is_spare = false;
 
  private:
@@ -100,9 +100,10 @@ class ColdFolder final : public kv::ColdStorage {
   std::string path_of(std::uint64_t id) const;
   const Options& options() const { return options_; }
   std::uint64_t free_bytes() const { return disk_->space(data_dir_).free; }
-  // The space that is not free, but that a write gets if it needs it: that of removed files which
-  // are still being freed, and of the log's spare files.
+  // The space of removed files that is still being freed.
   std::uint64_t freeing_bytes() const;
+  // The space that a write can get: what is free or being freed, and the log's spare files.
+  std::uint64_t available_bytes() const;
   std::uint64_t reserve_bytes() const;
   storage::ReserveLoan loan_of_spare_files() const;
   const std::shared_ptr<kv::LoadedValues>& loaded_values() const { return loaded_; }

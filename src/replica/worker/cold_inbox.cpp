@@ -92,9 +92,7 @@ storage::IoResult<void> ColdInbox::finish_file(ColdFolder& folder) {
 
 // If the files can't all fit, this node keeps its old ones, and the space that its log needs.
 storage::IoResult<void> ColdInbox::check_room(const ColdFolder& folder) const {
-  const std::uint64_t free = std::min(folder.free_bytes(), UINT64_MAX / 2);
-  const std::uint64_t room = free + folder.freeing_bytes() + folder.bytes();
-  if (room >= expected_bytes_) return {};
+  if (folder.available_bytes() + folder.bytes() >= expected_bytes_) return {};
   return std::unexpected(storage::IoError{
       storage::IoError::Kind::kNoSpace, "the cold files", "receive",
       fmt::format("they take {} MiB, and the disk has no room for them", expected_bytes_ >> 20)});
@@ -108,7 +106,7 @@ void ColdInbox::make_room(ColdFolder& folder, std::uint64_t bytes,
   // The log needs room too, and the disk must not count as full.
   const std::uint64_t needed = bytes + 2 * folder.options().file_bytes + folder.reserve_bytes();
   // The disk is asked only once, because XFS and btrfs report freed space late.
-  std::uint64_t room = std::min(folder.free_bytes(), needed) + folder.freeing_bytes();
+  std::uint64_t room = folder.available_bytes();
   for (const auto& [id, file] : folder.files()) {
     if (room >= needed) return;
     if (present_.contains(id) || file->handle() == nullptr) continue;

@@ -13,7 +13,7 @@ std::string_view advice(IoError::Kind kind) {
     case IoError::Kind::kNoSpace:
       return "Free some space on its file system.";
     case IoError::Kind::kNoDescriptor:
-      return "Raise that limit with ulimit -n.";
+      return "Raise the limit of open files (ulimit -n, or fs.file-max).";
     case IoError::Kind::kIo:
       return "Check the disk.";
     case IoError::Kind::kExists:

@@ -69,7 +69,8 @@ Replay load_state(storage::File& file, const std::string& path, const std::strin
   return {std::move(*state), std::move(meta), origin, std::move(cold)};
 }
 
-// Unlike a node that starts, this neither writes nor deletes cold files in the folder.
+// Unlike a node that starts, this neither changes nor deletes the values of cold files in the
+// folder.
 Replay load_snapshot_in(storage::Disk& disk, const std::string& folder, const Scratch& scratch) {
   const auto newest = or_throw(storage::SnapshotStore::open(disk, folder)).newest();
   auto cold = std::make_unique<ReplayStorage>(scratch, disk, folder);

@@ -46,6 +46,21 @@ TEST(Cooling, ValuesHaveArrived_OnlyTheirUnusedOnesAreTakenUnlessTheyAreFew) {
   EXPECT_THAT(taken_in_a_pass(1 << 20), testing::UnorderedElementsAre("{a}old", "{a}used"));
 }
 
+// The script uses up the entry's allowance before it meets the unreadable value.
+TEST(Tiering, RequestIsTriedAgainAfterAHalt_TheAllowanceDoesNotCutItOff) {
+  TieredMachine machine;
+  machine.run({std::string(kSetRoom), "1", "1048576", "1000000000", "1", "1"});
+  for (int i = 1; i <= 6; ++i) machine.run({"SETRANGE", std::to_string(i), "49999", "x"});
+  machine.cool();
+  machine.file().failing_read = machine.file().reads + 6;
+  int halts = 0;
+  machine.when_halted = [&] { ++halts; };
+  machine.run_all(
+      {{"SET", "a", "1"}, {"EVAL", "for i = 1, 6 do redis.call('APPEND', i, 'y') end", "0"}});
+  EXPECT_EQ(halts, 1);
+  EXPECT_EQ(machine.read({"STRLEN", "6"}), Reply::integer(50'001));
+}
+
 Words as_script(const std::vector<Words>& commands) {
   Words words{"EVAL",
               "local replies, at = {}, 1 while ARGV[at] do local last = at + ARGV[at] "
