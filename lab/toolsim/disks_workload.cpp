@@ -86,7 +86,9 @@ class DisksTrial {
         cluster_(world.cluster()),
         rng_(world.rng().fork()),
         operator_(cluster_, rng_.fork(), world.counters()),
-        clients_(world, voters_, [this](const auto& refusal) { judge(refusal); }),
+        clients_(
+            world, voters_, [this](const auto& refusal) { judge(refusal); },
+            [this] { return describe(); }),
         next_spare_(world.plan().nodes + 1) {
     for (std::uint64_t id = 1; id <= world.plan().nodes; ++id) voters_.emplace_back(id);
     for (const NodeId node : cluster_.nodes()) cluster_.process(node).count_memory();
@@ -493,22 +495,27 @@ class DisksTrial {
 
   void count(const std::string& event) { world_.counters().add("disks: " + event); }
 
-  [[noreturn]] void fail(std::string complaint) const {
-    complaint += "\n" + world_.describe();
+  [[noreturn]] void fail(const std::string& complaint) const {
+    throw World::Violation(complaint + describe());
+  }
+
+  std::string describe() const {
+    std::string text = "\n" + world_.describe();
     for (const NodeId node : cluster_.nodes()) {
       const replica::Replica* replica = replica_of(node);
       if (replica == nullptr) continue;
       const VirtualDisk& disk = cluster_.process(node).disk();
       const replica::TieringStatus tiering = replica->status().tiering;
-      complaint += fmt::format(
-          "  node {}: data {} of {}, memory {}, cold files {}, all files {}, reserve {}, free {}. "
+      text += fmt::format(
+          "  node {}: data {} of {}, memory {} ({} coolable), cold files {}, all files {}, reserve "
+          "{}, free {}. "
           "{}\n",
           node.value(), tiering.data_bytes, tiering.data_bytes_max, replica->machine().memory(),
-          tiering.file_bytes, disk.reserved(),
+          replica->machine().cold_totals().coolable_memory, tiering.file_bytes, disk.reserved(),
           disk.exists(kFolder + "/reserve") ? disk.size_of(kFolder + "/reserve") : 0,
           disk.space_left(), tiering.cooling_failure);
     }
-    throw World::Violation(complaint);
+    return text;
   }
 
   World& world_;

@@ -41,8 +41,13 @@ std::vector<std::optional<resp::Value>> receive_transaction(Talk& talk, std::siz
 
 }  // namespace
 
-LargeValueClients::LargeValueClients(World& world, const std::vector<NodeId>& nodes, Judge judge)
-    : world_(world), nodes_(nodes), judge_(std::move(judge)), rng_(world.rng().fork()) {}
+LargeValueClients::LargeValueClients(World& world, const std::vector<NodeId>& nodes, Judge judge,
+                                     Describe describe)
+    : world_(world),
+      nodes_(nodes),
+      judge_(std::move(judge)),
+      describe_(std::move(describe)),
+      rng_(world.rng().fork()) {}
 
 bool LargeValueClients::add_values() {
   using enum LargeValue::Kind;
@@ -163,7 +168,8 @@ void LargeValueClients::insist(const Requests& requests, const std::string& comp
   for (const Instant end = world_.deadline();; world_.run_for(kRetryPause)) {
     const Answers answers = send(node ? node : rng_.pick(nodes_), requests);
     if (answers.are_complete) return;
-    if (world_.now() > end) throw World::Violation(complaint + ": " + answers.last_error);
+    if (world_.now() > end)
+      throw World::Violation(complaint + ": " + answers.last_error + describe_());
   }
 }
 

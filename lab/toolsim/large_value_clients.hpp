@@ -21,9 +21,10 @@ class LargeValueClients {
     const std::string& error;
   };
   using Judge = std::function<void(const Refusal&)>;
+  using Describe = std::function<std::string()>;  // the store, for the text of a failure
 
   // The clients use the nodes in `nodes`, which may change. REQUIRES: `nodes` outlives them.
-  LargeValueClients(World& world, const std::vector<NodeId>& nodes, Judge judge);
+  LargeValueClients(World& world, const std::vector<NodeId>& nodes, Judge judge, Describe describe);
 
   // Creates a few values, and returns false if one was refused.
   bool add_values();
@@ -58,6 +59,7 @@ class LargeValueClients {
   World& world_;
   const std::vector<NodeId>& nodes_;
   Judge judge_;
+  Describe describe_;
   Rng rng_;
   std::vector<std::unique_ptr<LargeValue>> values_;
   std::uint64_t last_key_ = 0;
