@@ -103,7 +103,7 @@ void Replica::State::send_writes() {
 void Replica::State::follow_disks() {
   disk.step(now, output.warnings);
   if (!disk.members().block_commits()) return;
-  writes.refuse_if([this](kv::Args args) { return disk.refuse(kv::parse_logged_call(args)); });
+  writes.refuse_if([this](const kv::Call& call) { return disk.refuse(call); });
   reads.end_expiry_round(ReadQueue::kAllExpiryRounds);
 }
 
@@ -137,7 +137,11 @@ void Replica::State::end_turn_of_tiering() {
   if (loaded == nullptr) return;
   const bool may_lag = cooling.has_cold_values() && writes.has_opened() && snapshots.has_keys() &&
                        !repair.is_halted() && !holds_results;
+  const bool was_exhausted = pressures.is_exhausted();
   pressures.step(now, cooling.pressure(), may_lag);
+  // Scripts that hide their keys pass the window, and most are not executed yet; see kv::Allowance.
+  if (pressures.is_exhausted() && !was_exhausted)
+    writes.revoke_if([this](const kv::Call& call) { return pressures.refuse(call); });
   const bool is_paced =
       cooling.has_cold_values() || pressures.holds_writes() || pressures.counts_hot_values();
   cold_window.work = is_paced ? cooling.window_work() : 0;
@@ -373,7 +377,7 @@ bool Replica::State::apply(const raft::Committed& next) {
     output.snapshot_jobs.emplace_back(job::ReturnMemory{});
     // Only now this node has applied all entries from before its start, so only now it knows which
     // rules are in force. Writes that arrived earlier were not checked.
-    writes.refuse_if([this](kv::Args args) { return check_rules(kv::parse_logged_call(args)); });
+    writes.refuse_if([this](const kv::Call& call) { return check_rules(call); });
   }
   if (const auto digest = machine.digest_to_compare()) {
     digests_to_tell.push_back({machine.applied_index(), *digest});

@@ -69,7 +69,7 @@ TEST_F(MemberRooms, OtherFilesGrowAtOneVoter_AWarningAndThenCritical) {
 TEST_F(MemberRooms, FolderOfARepairTakesTheSpace_ItIsNamedAndNoOtherProgram) {
   facts(3).tiering.room.shared_disk_bytes = 39 * kGb;
   facts(3).disk = {.set_aside = "damaged-1", .set_aside_bytes = 50 * kGb};
-  EXPECT_THAT(only_problem().advice, HasSubstr("50 GiB in the node's data folder, in damaged-1"));
+  EXPECT_THAT(only_problem().advice, HasSubstr("50 GiB of old data aside, in damaged-1"));
   EXPECT_FALSE(only_problem().text.contains("programs"));
 }
 

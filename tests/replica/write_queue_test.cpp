@@ -59,6 +59,27 @@ TEST_F(WriteQueueTest, EachBatchIsCutShort_TheWritesAreSentOnlyAFewTimes) {
   EXPECT_LT(sent, 3 * kWrites);
 }
 
+TEST_F(WriteQueueTest, WritesAreRevokedAfterACut_OnlyTheOthersAreSentAgain) {
+  const std::vector<std::string_view> set{"SET", "k", "v"};
+  const std::vector<std::string_view> del{"DEL", "k"};
+  add(2, set);
+  add(1, del);
+  number_all();
+  add(1, set);
+  queue.applied(now, Index(1), 1, kv::Reply::ok());
+  queue.cut_short(Index(1), 2);
+  const kv::Reply refusal = kv::Reply::error("MISCONF no room");
+  queue.revoke_if([&](const kv::Call& call) {
+    return call.args[0] == "SET" ? std::optional(refusal) : std::nullopt;
+  });
+  EXPECT_EQ(queue.take_completions().back().reply, refusal);
+  const std::string replaced = queue.next_batch(now);
+  EXPECT_TRUE(replaced.contains("no room"));
+  EXPECT_FALSE(replaced.contains("SET"));
+  queue.applied(now, Index(1), 2, kv::Reply(refusal));
+  EXPECT_TRUE(queue.next_batch(now).contains("DEL"));
+}
+
 TEST_F(WriteQueueTest, ClientIsWithdrawn_OnlyTheWritesOfOthersAreSentAgain) {
   const std::vector<std::string_view> wanted{"SET", "k", "wanted"};
   const std::vector<std::string_view> old{"SET", "k", "old"};

@@ -73,7 +73,7 @@ void set_tiering_without_rooms(Databases& databases, bool is_on, std::uint32_t r
   databases.set_tiering({.is_on = is_on});
   if (!is_on || !has(rules, feature::kQuorumRoom)) return;
   Tiering tiering = databases.tiering();
-  tiering.disk_floor = tiering.disk_bytes_needed(databases.disk_bytes(rules));
+  tiering.disk_floor = tiering.floor_for(databases.disk_bytes(rules));
   databases.set_tiering(std::move(tiering));
 }
 
@@ -82,7 +82,7 @@ void keep_room_of_old_rules(Databases& databases, std::uint32_t old_rules, std::
   const std::uint64_t old_bytes = databases.disk_bytes(old_rules);
   if (!tiering.is_on || old_bytes == 0) return;
   __extension__ using Wide = unsigned __int128;
-  const Wide scaled = Wide{tiering.disk_bytes_needed(old_bytes)} * databases.disk_bytes(rules);
+  const Wide scaled = Wide{tiering.floor_for(old_bytes)} * databases.disk_bytes(rules);
   tiering.disk_floor = static_cast<std::uint64_t>(scaled / old_bytes) + 1;
   databases.set_tiering(std::move(tiering));
 }

@@ -16,6 +16,11 @@ std::uint64_t limit_that_keeps(std::uint64_t data_bytes) {
   return data_bytes + data_bytes / 7 + 1;
 }
 
+// A room in the log is up to 1/32 off, and the floor falls with it when that is corrected.
+std::uint64_t floor_that_keeps(std::uint64_t data_bytes) {
+  return limit_that_keeps(data_bytes + data_bytes / 16);
+}
+
 }  // namespace
 
 DiskLimit Tiering::limit_of_disks() const {
@@ -45,6 +50,11 @@ std::uint64_t Tiering::disk_bytes_needed(std::uint64_t data_bytes) const {
   return std::min(limit_that_keeps(data_bytes), limit == 0 ? UINT64_MAX : limit);
 }
 
+std::uint64_t Tiering::floor_for(std::uint64_t data_bytes) const {
+  const std::uint64_t limit = disk_bytes_max();
+  return std::min(floor_that_keeps(data_bytes), limit == 0 ? UINT64_MAX : limit);
+}
+
 // Disks of the same nominal size differ a little, and so do the rooms in the log.
 bool Tiering::is_too_small(std::uint64_t disk_bytes, std::uint64_t data_bytes) const {
   const std::uint64_t needed = disk_bytes_needed(data_bytes);
@@ -71,7 +81,7 @@ void Tiering::set_members(const std::set<NodeId>& ids, const std::set<NodeId>& v
                           bool leads, std::uint64_t data_bytes) {
   const bool takes_voters = !voter_ids.empty() && (leads || voters.empty());
   if (takes_voters && voter_ids != voters) {
-    disk_floor = std::max(disk_floor, disk_bytes_needed(data_bytes));
+    disk_floor = std::max(disk_floor, floor_for(data_bytes));
     // A voter that is a learner now gets another disk, so it must tell its room again.
     for (auto& [id, room] : members) {
       if (room && voters.contains(id) && !voter_ids.contains(id)) room->shared_disk_bytes = 0;
@@ -101,7 +111,7 @@ bool Tiering::have_all_voters_told() const {
 
 // A full cache evicts a little more than it must, which must not lower the floor step by step.
 std::uint64_t Tiering::settled_floor(std::uint64_t data_bytes) const {
-  const std::uint64_t needed = limit_that_keeps(data_bytes);
+  const std::uint64_t needed = floor_that_keeps(data_bytes);
   const std::uint64_t floor = needed < disk_floor - disk_floor / 16 ? needed : disk_floor;
   const std::uint64_t limit = limit_of_disks().bytes;
   return have_all_voters_told() && (limit == 0 || limit >= floor) ? 0 : floor;

@@ -45,6 +45,8 @@ struct Tiering {
   // Returns the least limit under which `data_bytes` of data lose nothing that they have now: no
   // further key is evicted, and no further write is refused.
   std::uint64_t disk_bytes_needed(std::uint64_t data_bytes) const;
+  // The same with some headroom, for `disk_floor`.
+  std::uint64_t floor_for(std::uint64_t data_bytes) const;
   // Whether a node with this MemberRoom::disk_bytes must not become a voter.
   bool is_too_small(std::uint64_t disk_bytes, std::uint64_t data_bytes) const;
   // Returns a member whose memory is too small for this footprint, or has not told its room yet.
@@ -53,7 +55,7 @@ struct Tiering {
   std::uint64_t memory_bytes_min() const;
 
   // Takes the members and the voters that a node has named, but removes members only if it leads.
-  // If the voters change, the limit stays at disk_bytes_needed(), however small their rooms are.
+  // If the voters change, the limit stays at floor_for(), however small their rooms are.
   void set_members(const std::set<NodeId>& ids, const std::set<NodeId>& voter_ids, bool leads,
                    std::uint64_t data_bytes);
   void set_room(NodeId member, const MemberRoom& room);

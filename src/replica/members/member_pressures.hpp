@@ -27,13 +27,14 @@ class MemberPressures {
   void step(Instant now, ColdPressure own, bool may_lag);
 
   bool holds_writes() const { return is_at(ColdPressure::kBehind); }
+  bool is_exhausted() const { return is_at(ColdPressure::kExhausted); }
   // Whether the values that are hot here may be cold at a member whose memory is at stake.
   bool counts_hot_values() const {
     return quorum_ >= ColdPressure::kFailing && core_.membership().members.size() > 1;
   }
   // Returns the reply to a client's write if the memory has no room for the values that it needs.
   std::optional<kv::Reply> refuse(const kv::Call& write) const {
-    return is_at(ColdPressure::kExhausted) ? refuse_exhausted(write) : std::nullopt;
+    return is_exhausted() ? refuse_exhausted(write) : std::nullopt;
   }
 
  private:

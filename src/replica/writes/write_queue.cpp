@@ -121,12 +121,21 @@ void WriteQueue::finish_withdrawals() {
   withdraw_if([this](std::uint64_t client) { return withdrawn_.contains(client); });
 }
 
-void WriteQueue::refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check) {
+void WriteQueue::revoke_if(const Check& check) {
+  for (Write& write : numbered_) {
+    const auto words = kv::decoded_command(write.command.view());
+    if (const auto refusal = check(kv::parse_logged_call(words)))
+      replace(write, encoded_reply(*refusal));
+  }
+  refuse_if(check);
+}
+
+void WriteQueue::refuse_if(const Check& check) {
   std::vector<std::string_view> args;
   for (Write& write : waiting_) {
     Reader in(write.command.view());
     kv::get_command(in, args);
-    auto refusal = check(args);
+    auto refusal = check(kv::parse_logged_call(args));
     if (!refusal) continue;
     bytes_ -= cost(write);
     finish(write, std::move(*refusal));

@@ -63,8 +63,11 @@ class WriteQueue {
   void withdraw(std::uint64_t client) { has_withdrawals_ |= withdrawn_.insert(client).second; }
   void finish_withdrawals();
   void forget_client(std::uint64_t client) { withdrawn_.erase(client); }
+  using Check = std::function<std::optional<kv::Reply>(const kv::Call&)>;
   // Completes the writes that were never sent and for which `check` returns an error.
-  void refuse_if(const std::function<std::optional<kv::Reply>(kv::Args)>& check);
+  void refuse_if(const Check& check);
+  // The same, but also replaces such writes by their error if they were sent; see cancel().
+  void revoke_if(const Check& check);
   // The next three functions identify a write by its last_added(). hold_from() keeps that write and
   // all later ones from being sent. words_of_unsent() returns no words if the write is gone.
   static constexpr std::uint64_t kNoWrite = UINT64_MAX;

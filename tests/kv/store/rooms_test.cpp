@@ -61,6 +61,8 @@ TEST_F(RoomsTest, RemovalLeavesAQuorumWithOtherFiles_EvictsNothing) {
   tell(2, 8000, 2000);
   set_members({1, 2}, {1, 2});
   EXPECT_FALSE(evicts());
+  tell(2, 8000, 1930);
+  EXPECT_FALSE(evicts()) << "the room has only drifted";
   tell(2, 8000, 8000);
   EXPECT_EQ(tiering.disk_floor, 0U);
 }
