@@ -110,7 +110,7 @@ void LargeValueClients::change_all_in_scripts(std::size_t client) {
   const Index before = monitor.committed();
   if (!send(rng_.pick(nodes_), changes).are_complete) return;
   if (bytes > (monitor.committed().value() - before.value()) * kEntryBytesMax)
-    throw World::Violation("one log entry has rewritten much of the data");
+    throw World::Violation("one log entry has rewritten much of the data" + describe_());
 }
 
 void LargeValueClients::run_until(const World::Condition& is_over) {
@@ -221,7 +221,9 @@ LargeValue::Outcome LargeValueClients::outcome_of(std::optional<resp::Value> rep
   } else if (!row.is_passing()) {
     throw World::Violation("a request on a large value fails: " + answers.last_error);
   }
-  return {.is_unknown = row.executed == resp::ErrorRow::Executed::kPerhaps};
+  // Other commands may see a list before its pop is undone.
+  const bool is_undone = answers.last_error.ends_with("the pop is undone");
+  return {.is_unknown = is_undone || row.executed == resp::ErrorRow::Executed::kPerhaps};
 }
 
 }  // namespace holdfast::sim

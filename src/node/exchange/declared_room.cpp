@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/request/transaction.hpp"
@@ -33,15 +34,21 @@ DeclaredRoom::DeclaredRoom(Context& node)
 
 // One measurement of a busy disk can be far off: files change while they are counted, and deleted
 // ones free their space late. Declaring it would evict keys or refuse writes for no reason.
+//
+// A room rises sooner than it falls. Otherwise two disks that are full one after the other could
+// look like a quorum.
 kv::MemberRoom DeclaredRoom::steady_room() {
   kv::MemberRoom room = node_.replica.tiering_room().declared;
   if (room.shared_disk_bytes == 0) return room;
   if (node_.now() >= sample_at_) {
     sample_at_ = node_.now() + kDiskSamplePause;
     shared_disk_bytes_.add(room.shared_disk_bytes);
+    confirmed_bytes_ =
+        std::min(room.shared_disk_bytes, std::exchange(last_sample_, room.shared_disk_bytes));
   }
   const bool has_quorum_room = kv::has(node_.rules(), kv::feature::kQuorumRoom);
-  room.shared_disk_bytes = has_quorum_room ? shared_disk_bytes_.value() : 0;
+  room.shared_disk_bytes =
+      has_quorum_room ? std::max(shared_disk_bytes_.value(), confirmed_bytes_) : 0;
   return room;
 }
 
@@ -66,7 +73,8 @@ void DeclaredRoom::write_missing() {
   const kv::Tiering& tiering = node_.replica.machine().tiering();
   if (!tiering.is_on || node_.now() < check_at_) return;
   check_at_ = node_.now() + kRoomCheckPause;
-  if (!node_.raft().membership().contains(node_.options.id)) return;
+  // A node that joins would refuse the write, and the next one would come a second later.
+  if (!node_.raft().membership().contains(node_.options.id) || !node_.replica.is_ready()) return;
   const bool leads = node_.raft().is_leader();
   const kv::MemberRoom room = steady_room();
   const auto own = tiering.members.find(node_.options.id);

@@ -21,6 +21,8 @@ class DeclaredRoom {
   Instant check_at_;
   Instant sample_at_;
   RunningMedian shared_disk_bytes_;
+  std::uint64_t last_sample_ = 0;
+  std::uint64_t confirmed_bytes_ = 0;  // the smaller of the last two samples
 };
 
 }  // namespace holdfast::node

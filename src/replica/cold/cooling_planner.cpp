@@ -112,6 +112,7 @@ void CoolingPlanner::step(Instant now, const Situation& situation) {
                    cooling_.bytes_under_way + moving_.bytes_under_way);
   if (!situation.are_files_lost) {
     const bool is_last_resort = limits_.maxmemory != 0 && heap_bytes_ > last_bytes_of(limits_);
+    if (!std::exchange(is_last_resort_, is_last_resort) && is_last_resort) cooling_.next_step = now;
     is_braked_ = brake_.is_on() && wants_cooling() && !is_last_resort;
     tidy(now);
     if (!situation.has_keys) return;
@@ -254,7 +255,7 @@ void CoolingPlanner::send(Pass& pass, bool empties_files) {
   ++pass.batches_under_way;
   pass.bytes_under_way += pass.batch.bytes;
   output_.snapshot_jobs.emplace_back(
-      job::WriteColdValues{std::exchange(pass.batch, {}), empties_files});
+      job::WriteColdValues{std::exchange(pass.batch, {}), empties_files, is_last_resort_});
 }
 
 void CoolingPlanner::on(Instant now, result::ColdValuesWritten& written) {

@@ -140,6 +140,7 @@ class CoolingPlanner {
   // Writes that got their memory budget during that failure may be under way until then.
   Instant failure_matters_until_;
   bool is_braked_ = false;
+  bool is_last_resort_ = false;  // the memory has no room for another entry
   bool has_cold_values_ = false;
   bool holds_entries_ = false;
   bool wishes_snapshot_ = false;

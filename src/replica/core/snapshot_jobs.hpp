@@ -120,7 +120,8 @@ struct ReadColdBytes {
 // Writes values to a cold file.
 struct WriteColdValues {
   kv::CoolingBatch batch;
-  bool empties_files = false;  // the values are cold already, so this job frees space
+  bool empties_files = false;   // the values are cold already, so this job frees space
+  bool is_last_resort = false;  // the node can apply no entry without this job
 };
 // See ColdUpkeep.
 struct TidyColdFiles {

@@ -85,7 +85,8 @@ std::optional<kv::Reply> MemberPressures::refuse_exhausted(const kv::Call& write
   }
   std::string absent;  // with these voters, a quorum might have room
   for (const raft::Member& member : core_.membership().members) {
-    if (own_ != ColdPressure::kExhausted && member.votes && !pressure_of(member.id))
+    if (own_ != ColdPressure::kExhausted && (member.votes || member.voted) &&
+        !pressure_of(member.id))
       absent += fmt::format(", and node {} is down", member.id.value());
   }
   return kv::Reply::error(

@@ -276,7 +276,12 @@ SnapshotWorker::Outcome SnapshotWorker::on(const job::ReadColdBytes& read) {
 }
 
 SnapshotWorker::Outcome SnapshotWorker::on(job::WriteColdValues& write) {
-  cold_.allow_reserve(write.empties_files);
+  // Such values would take the reserve anyway, as part of the next snapshot. The log and compaction
+  // keep the size of one file each.
+  const bool may_borrow =
+      write.is_last_resort &&
+      cold_.reserve_bytes() > write.batch.bytes + 2 * cold_.options().file_bytes;
+  cold_.allow_reserve(write.empties_files || may_borrow);
   const auto written = write.batch.write(cold_);
   cold_.allow_reserve(false);
   return result::ColdValuesWritten{std::move(write),
