@@ -124,8 +124,12 @@ TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
 // - A leader that was replaying its log compared a newcomer's room with a part of the data.
 // - A node did not start on a full disk, although files that it no longer needed filled it.
 // - A disk that had room again was filled during the pause after a failed snapshot.
+// - A node stopped applying its log although its reserve had room for the values.
+// - A pipeline of scripts went on after cold values had filled the memory.
+// - Two disks that were full one after the other counted as a quorum.
+// - Entries had no allowance until the only voter had told its room.
 TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {66, 118, 165, 216, 340})
+  for (const std::uint64_t seed : {66, 118, 165, 216, 340, 433, 1427, 1967})
     EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
 }
 

@@ -54,7 +54,9 @@ Allowance::Limits allowance_for(const State& state) {
   const Databases& databases = state.databases;
   if (!databases.tiering().is_on || !has(state.rules, feature::kEntryAllowance)) return {};
   const std::uint64_t memory = databases.tiering().memory_bytes_min();
-  if (memory == 0) return {};
+  // A member that has replaced the only voter may not have told its room yet.
+  const bool is_unknown = databases.tiering().find_member_without(0).has_value();
+  if (memory == 0 && !is_unknown) return {};
   const std::uint64_t disk =
       databases.disk_bytes_max() == 0 ? UINT64_MAX : databases.disk_bytes_max();
   // Undeclared values are likely to be cold only once the data exceeds half of the memory.
