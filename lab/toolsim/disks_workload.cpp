@@ -113,6 +113,8 @@ class DisksTrial {
     const std::uint64_t target = room * rng_.between(55, 78) / 100;
     grow_to(target);
     if (world_.plan().begins_old) upgrade();
+    // This makes more garbage than a disk can hold, and sooner than a node would compact it.
+    for (std::uint64_t left = rng_.chance(0.25) ? 5 : 0; left > 0; --left) clients_.change_all();
     with_clients([this] {
       do {
         trouble_minority();
@@ -287,12 +289,24 @@ class DisksTrial {
       keep_filling(voters_, rng_.between(0ms, 2s));
     });
     for (std::uint64_t left = rng_.between(1, 2); left > 0; --left) {
-      clients_.trim_all();
+      trim_on_full_disks();
       for (const NodeId node : some_voters(rng_.between(0, voters_.size()))) restart(node);
       for (const NodeId node : voters_) clients_.read(0.05, node);
     }
     if (rng_.chance(0.7)) delete_until_writes_succeed();
     count("all disks were full");
+  }
+
+  // The trims must be refused before the values that they warm take the memory of a quorum.
+  void trim_on_full_disks() {
+    const auto has_memory = [this](NodeId node) {
+      const replica::Replica* replica = replica_of(node);
+      return replica != nullptr && replica->machine().memory() < kv::kRealMaxmemoryMin / 4 * 5;
+    };
+    world_.run_for(200ms);  // the nodes apply the earlier writes
+    const bool had_memory = std::ranges::all_of(voters_, has_memory);
+    clients_.trim_all();
+    if (had_memory && std::ranges::none_of(voters_, has_memory)) fail("trims fill the memory");
   }
 
   // A node accepts writes when its reserve is whole, and as much again is free. So deleting keys

@@ -130,15 +130,24 @@ void LargeValueClients::run_until(const World::Condition& is_over) {
 }
 
 void LargeValueClients::trim_all() {
+  send_for_each_value([this](LargeValue& value) { return value.trim(rng_); });
+}
+
+void LargeValueClients::change_all() {
+  send_for_each_value([this](LargeValue& value) { return value.change(rng_); });
+}
+
+void LargeValueClients::send_for_each_value(
+    const std::function<Request(LargeValue&)>& request_for) {
   std::vector<std::function<void()>> clients;
   for (std::size_t client = 0; client < kClients; ++client) {
-    clients.emplace_back([this, client] {
-      Requests trims;
+    clients.emplace_back([&, client] {
+      Requests writes;
       for (LargeValue* value : values_of(client)) {
-        Request trim = value->trim(rng_);
-        if (trim.words[0] != "GET") trims.push_back(std::move(trim));
+        Request request = request_for(*value);
+        if (request.words[0] != "GET") writes.push_back(std::move(request));
       }
-      send(rng_.pick(nodes_), trims);
+      send(rng_.pick(nodes_), writes);
     });
   }
   world_.run_together(std::move(clients));

@@ -32,6 +32,8 @@ class LargeValueClients {
   void run_until(const World::Condition& is_over);
   // Sends a trim for each value, in one pipeline for each client.
   void trim_all();
+  // The same with a change of each value.
+  void change_all();
   // These two repeat their requests until they succeed.
   void read(double share, NodeId node);
   void delete_newest(std::size_t count);
@@ -49,6 +51,7 @@ class LargeValueClients {
   static constexpr std::size_t kClients = 2;
 
   std::vector<LargeValue*> values_of(std::size_t client) const;
+  void send_for_each_value(const std::function<Request(LargeValue&)>& request_for);
   void send_random_pipeline(std::size_t client);
   void change_all_in_scripts(std::size_t client);
   Answers send(NodeId node, std::span<const Request> requests, bool wraps_commands = false);
