@@ -23,6 +23,8 @@ constexpr std::uint64_t kMemoryLimit = kv::kRealMaxmemoryMin * 9 / 4;
 constexpr std::uint64_t kHeapBytesMax = kMemoryLimit / 16 * (11 + 1);
 // A node needs this long to measure its disk, and to tell the others about it.
 constexpr Duration kRoomSettles = 4s;
+// Most seeds have smaller disks, and so run faster. But the data takes only a third of such a disk.
+constexpr std::uint64_t kLargeDiskBytes = 20 << 20;
 
 // Scales the sizes down by about the same factor as the memory.
 replica::Config draw_small_replica(const replica::Config& drawn, Rng& rng) {
@@ -61,7 +63,7 @@ void prepare_for_disks(Plan& plan, Rng& rng) {
   plan.disk_speed.read_failure = 0;
   plan.use_no_leases();
   plan.replica = draw_small_replica(plan.replica, rng);
-  const std::uint64_t smallest = rng.between(7 << 20, 9 << 20);
+  const std::uint64_t smallest = rng.chance(0.08) ? kLargeDiskBytes : rng.between(7 << 20, 9 << 20);
   for (std::size_t i = 0; i < plan.nodes; ++i)
     plan.disk_sizes.push_back(i == 0 ? smallest : rng.between(smallest, smallest * 3 / 2));
   rng.shuffle(plan.disk_sizes);
@@ -110,11 +112,12 @@ class DisksTrial {
   void try_everything() {
     await([this] { return have_all_told_their_room(); }, "the nodes don't tell their room");
     const std::uint64_t room = limit_bytes();
-    const std::uint64_t target = room * rng_.between(55, 78) / 100;
+    const bool is_large = std::ranges::min(world_.plan().disk_sizes) == kLargeDiskBytes;
+    const std::uint64_t target = room * (is_large ? 78 : rng_.between(55, 78)) / 100;
     grow_to(target);
     if (world_.plan().begins_old) upgrade();
     // This makes more garbage than a disk can hold, and sooner than a node would compact it.
-    for (std::uint64_t left = rng_.chance(0.25) ? 5 : 0; left > 0; --left) clients_.change_all();
+    for (std::uint64_t left = is_large ? 3 : 0; left > 0; --left) clients_.change_all();
     with_clients([this] {
       do {
         trouble_minority();
@@ -291,10 +294,20 @@ class DisksTrial {
     for (std::uint64_t left = rng_.between(1, 2); left > 0; --left) {
       trim_on_full_disks();
       for (const NodeId node : some_voters(rng_.between(0, voters_.size()))) restart(node);
-      for (const NodeId node : voters_) clients_.read(0.05, node);
+      for (const NodeId node : voters_)
+        clients_.read(0.05, node, [&] { return is_left_behind(node); });
     }
     if (rng_.chance(0.7)) delete_until_writes_succeed();
     count("all disks were full");
+  }
+
+  // A quorum may free enough space by compaction, and go on without a node that can't.
+  bool is_left_behind(NodeId node) const {
+    const auto has_room = [this](NodeId other) {
+      return replica_of(other) != nullptr && !replica_of(other)->disks().is_full();
+    };
+    return replica_of(node) != nullptr && replica_of(node)->status().tiering.is_stalled &&
+           std::ranges::count_if(voters_, has_room) > std::ssize(voters_) / 2;
   }
 
   // The trims must be refused before the values that they warm take the memory of a quorum.

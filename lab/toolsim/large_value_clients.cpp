@@ -145,7 +145,8 @@ void LargeValueClients::send_for_each_value(
       Requests writes;
       for (LargeValue* value : values_of(client)) {
         Request request = request_for(*value);
-        if (request.words[0] != "GET") writes.push_back(std::move(request));
+        if (request.words[0] != "GET" && request.words[0] != "SET")
+          writes.push_back(std::move(request));
       }
       send(rng_.pick(nodes_), writes);
     });
@@ -153,12 +154,12 @@ void LargeValueClients::send_for_each_value(
   world_.run_together(std::move(clients));
 }
 
-void LargeValueClients::read(double share, NodeId node) {
+void LargeValueClients::read(double share, NodeId node, const World::Condition& is_excused) {
   Requests reads;
   for (const auto& value : values_) {
     if (rng_.chance(share)) reads.push_back(value->read());
   }
-  insist(reads, "a node answers no reads", node);
+  insist(reads, "a node answers no reads", node, is_excused);
 }
 
 void LargeValueClients::delete_newest(std::size_t count) {
@@ -172,11 +173,11 @@ void LargeValueClients::allow_eviction() {
   for (const auto& value : values_) value->allow_eviction();
 }
 
-void LargeValueClients::insist(const Requests& requests, const std::string& complaint,
-                               NodeId node) {
+void LargeValueClients::insist(const Requests& requests, const std::string& complaint, NodeId node,
+                               const World::Condition& is_excused) {
   for (const Instant end = world_.deadline();; world_.run_for(kRetryPause)) {
     const Answers answers = send(node ? node : rng_.pick(nodes_), requests);
-    if (answers.are_complete) return;
+    if (answers.are_complete || (is_excused && is_excused())) return;
     if (world_.now() > end)
       throw World::Violation(complaint + ": " + answers.last_error + describe_());
   }

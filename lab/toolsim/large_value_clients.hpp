@@ -32,10 +32,10 @@ class LargeValueClients {
   void run_until(const World::Condition& is_over);
   // Sends a trim for each value, in one pipeline for each client.
   void trim_all();
-  // The same with a change of each value.
+  // The same with a small change of each value that has one.
   void change_all();
-  // These two repeat their requests until they succeed.
-  void read(double share, NodeId node);
+  // These two repeat their requests until they succeed, or until `is_excused` is true.
+  void read(double share, NodeId node, const World::Condition& is_excused = {});
   void delete_newest(std::size_t count);
   void allow_eviction();  // of the values that exist now
   std::size_t size() const { return values_.size(); }
@@ -57,7 +57,8 @@ class LargeValueClients {
   Answers send(NodeId node, std::span<const Request> requests, bool wraps_commands = false);
   LargeValue::Outcome outcome_of(std::optional<resp::Value> reply, NodeId node, Instant sent_at,
                                  Answers& answers);
-  void insist(const Requests& requests, const std::string& complaint, NodeId node = {});
+  void insist(const Requests& requests, const std::string& complaint, NodeId node = {},
+              const World::Condition& is_excused = {});
 
   World& world_;
   const std::vector<NodeId>& nodes_;

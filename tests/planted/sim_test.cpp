@@ -265,7 +265,7 @@ INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering
                          [](const auto& hunt) { return name_of(hunt.param.bug); });
 
 constexpr auto kHuntsOnSmallDisks = std::to_array<Hunt>({
-    {Bug("disk-brake-off"), 200, "disks"},
+    {Bug("disk-brake-off"), 500, "disks"},
     {Bug("allowance-ignored"), 200, "disks"},
     {Bug("exhausted-node-takes-writes"), 100, "disks"},
     {Bug("fullest-disk-sets-room"), 50, "disks"},
