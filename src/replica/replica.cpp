@@ -208,7 +208,9 @@ void Replica::persisted(Instant now, Ticket ticket) {
 }
 
 void Replica::set_disk_room(storage::DiskRoom room) {
+  const bool was_full = state_->disk.is_full();
   state_->disk.members().set_own_room(room);
+  if (was_full && !state_->disk.is_full()) state_->snapshots.maker().end_pause();
   state_->snapshots.set_files_lost(state_->disk.are_files_lost());
 }
 

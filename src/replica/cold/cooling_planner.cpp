@@ -98,6 +98,7 @@ bool CoolingPlanner::may_step(const Pass& pass) {
 void CoolingPlanner::step(Instant now, const Situation& situation) {
   holds_entries_ = is_braked_ = false;
   situation_ = situation;
+  turn_memory_max_.reset();
   const kv::ColdTotals totals = machine_.cold_totals();
   has_cold_values_ = loaded_ != nullptr && totals.keys > 0;
   // A batch is tried again after one interval if memory is still short, and fails again then.
@@ -108,6 +109,8 @@ void CoolingPlanner::step(Instant now, const Situation& situation) {
   if (!can_cool()) failure_matters_until_ = now + config_.request_timeout;
   limit_loaded_values(totals.coolable_memory);
   counts_at_step_ = loaded_->counts();
+  if (limits_.maxmemory != 0 && heap_bytes_ > limits_.maxmemory)
+    turn_memory_max_ = machine_.memory() + batch_bytes();
   brake_.set_needs(situation.disk_bytes, situation.snapshot_bytes,
                    cooling_.bytes_under_way + moving_.bytes_under_way);
   if (!situation.are_files_lost) {
@@ -233,7 +236,7 @@ void CoolingPlanner::move_misplaced(Instant now) {
   if (!moving_.is_running) {
     if (!std::exchange(tidied_.has_files_to_empty, false) && !may_warm()) return;
     moving_.began = now;
-    moving_.has_written = false;
+    moving_.is_in_vain = !std::exchange(moving_.has_written, false);
     moving_.unreadable_before = std::exchange(moving_.unreadable, 0);
   }
   const bool hurries = (tidied_.is_behind || brake_.is_tight()) && !may_warm();
@@ -269,6 +272,7 @@ void CoolingPlanner::on(Instant now, result::ColdValuesWritten& written) {
   if (!written.failure) {
     pass.has_written |= !std::ranges::all_of(
         written.job.batch.items, [](const auto& item) { return item.read_failure.has_value(); });
+    pass.is_in_vain &= !pass.has_written;
     if (!written.job.empties_files) {
       failure_.clear();
       frequent_share_ -= std::min(frequent_share_, written.job.batch.bytes / 2);
@@ -295,9 +299,14 @@ void CoolingPlanner::explain_oom(Instant now, kv::Reply& reply) const {
 void CoolingPlanner::on(Instant now, result::ColdFilesTidied& tidied) {
   std::ranges::move(tidied.warnings, std::back_inserter(output_.warnings));
   tidied_ = std::move(tidied);
-  if (!tidied_.has_files_to_empty) moving_.unreadable = moving_.unreadable_before = 0;
+  if (!tidied_.has_files_to_empty) {
+    moving_.unreadable = moving_.unreadable_before = 0;
+    moving_.has_written = true;  // the next pass is the first one for its files
+    moving_.is_in_vain = false;
+  }
   tidy_at_ = std::min(tidy_at_, now + config_.tiering.tidy_interval);
-  const bool is_compacting = tidied_.frees_garbage && !moving_.has_failed;
+  // A file stays in use while a held entry has loaded one of its values, although no key needs it.
+  const bool is_compacting = tidied_.frees_garbage && !moving_.has_failed && !moving_.is_in_vain;
   brake_.note_tidied(tidied_,
                      is_compacting || tidied_.freeing_bytes > 0 || situation_.is_making_snapshot);
   const std::uint64_t kept = tidied_.bytes_kept_by_snapshot;

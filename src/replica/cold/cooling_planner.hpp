@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "replica/cold/disk_brake.hpp"
@@ -55,11 +56,12 @@ class CoolingPlanner {
   // Whether no entry may be applied until more values are cold. It changes only in step().
   bool holds_entries() const { return holds_entries_; }
   bool holds_reads() const { return holds_entries_ && is_at_once() && can_cool(); }
-  // Whether so many values were read since step() that the turn should end. One log entry could
-  // otherwise bring any amount of data into memory.
-  bool has_read_enough() const {
-    return loaded_ != nullptr &&
-           loaded_->counts().blocking_bytes - counts_at_step_.blocking_bytes > batch_bytes();
+  // Whether so many values were read or written since step() that the turn should end. One turn
+  // could otherwise bring any amount of data into memory.
+  bool has_grown_enough() const {
+    if (loaded_ == nullptr) return false;
+    return loaded_->counts().blocking_bytes - counts_at_step_.blocking_bytes > batch_bytes() ||
+           (turn_memory_max_ && machine_.memory() > *turn_memory_max_);
   }
   // These are for LoadLimits.
   bool has_cold_values() const { return has_cold_values_; }
@@ -97,6 +99,7 @@ class CoolingPlanner {
     bool is_running = false;
     bool has_written = false;  // a value of this pass
     bool has_failed = false;   // the last batch
+    bool is_in_vain = false;   // nothing was written since the last pass began
     // The values that this pass, and the one before it, could not read.
     std::uint64_t unreadable = 0;
     std::uint64_t unreadable_before = 0;
@@ -126,7 +129,8 @@ class CoolingPlanner {
   MemoryLimits limits_;
   std::uint64_t heap_bytes_ = 0;
   kv::LoadedValues::Counts counts_at_step_;
-  std::uint64_t frequent_share_ = 0;  // see limit_loaded_values()
+  std::optional<std::uint64_t> turn_memory_max_;  // only while the heap is above maxmemory
+  std::uint64_t frequent_share_ = 0;              // see limit_loaded_values()
   std::uint64_t lookups_ = 0;
   Situation situation_;
   Pass cooling_;

@@ -40,7 +40,7 @@ class OwnResults final : public kv::ApplyEvents {
   }
   // Whether no further request may be executed in this turn.
   bool wants_pause() {
-    if (cooling_.has_read_enough()) return true;
+    if (cooling_.has_grown_enough()) return true;
     if (interest.wakes_reader == nullptr) return false;
     for (; examined_ < output_.notices.size(); ++examined_) {
       const auto* change = std::get_if<Notice::Changed>(&output_.notices[examined_].what);
