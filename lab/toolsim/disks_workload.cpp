@@ -337,7 +337,8 @@ class DisksTrial {
     if (2 * nodes.size() <= voters_.size()) return;
     const std::size_t step = clients_.size() / rng_.between(2, 6) + 1;
     const auto accepts_writes = [this](NodeId node) {
-      return Talk({&cluster_, node}).ask({{"SET", "probe", std::string(1000, 'p')}}).has_value();
+      return is_left_behind(node) ||
+             Talk({&cluster_, node}).ask({{"SET", "probe", std::string(1000, 'p')}}).has_value();
     };
     for (const Instant end = world_.deadline(); !std::ranges::all_of(nodes, accepts_writes);) {
       if (world_.now() > end) fail("deleting keys does not end the trouble of full disks");

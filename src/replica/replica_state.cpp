@@ -8,6 +8,7 @@
 #include "kv/index/indexer.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/state/eviction.hpp"
+#include "kv/store/allowance.hpp"
 #include "raft/hints.hpp"
 #include "replica/writes/own_results.hpp"
 #include "resp/errors.hpp"
@@ -392,7 +393,8 @@ bool Replica::State::apply(const raft::Committed& next) {
   }
   snapshots.free_dropped();
   if (machine.is_inside_entry()) return false;
-  if (const auto work = is_command ? machine.hidden_work_per_script() : std::nullopt)
+  if (results.has_applied_own()) writes.limit_sent(machine.allowance().requests_that_fit());
+  if (const auto work = is_command ? machine.allowance().hidden_work_per_script() : std::nullopt)
     cold_window.script_work = std::max(*work, cold_window.script_work / 8 * 7);
   snapshots.applied(raft::Log::cost(next.entry));
   return true;

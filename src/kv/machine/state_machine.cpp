@@ -213,6 +213,7 @@ void State::apply(const CommandBatch& batch, ApplyEvents& events, std::uint64_t 
       return;
     }
     has_executed = true;
+    allowance.note_request();
     ++source.next_seq;
     if (databases.revision() != revision) {
       ++changes;
@@ -439,9 +440,10 @@ bool StateMachine::is_inside_entry() const {
 std::size_t StateMachine::position_in_entry() const {
   return state_->pause ? state_->pause->batch_offset + state_->pause->command_offset : 0;
 }
-std::optional<std::uint64_t> StateMachine::hidden_work_per_script() const {
-  return state_->allowance.hidden_work_per_script();
+const Allowance& StateMachine::allowance() const {
+  return state_->allowance;
 }
+
 Halt StateMachine::halt() const {
   return state_->halt;
 }

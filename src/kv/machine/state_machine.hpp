@@ -28,6 +28,7 @@
 namespace holdfast::kv {
 
 class Activity;
+class Allowance;
 class Cooler;
 class Declarations;
 class Eviction;
@@ -97,8 +98,8 @@ class StateMachine {
                            absl::FunctionRef<void(const Entry&)> visit) const;
   // Loads these values. Returns false if one can't be read.
   bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
-  std::optional<std::uint64_t> hidden_work_per_script() const;  // in the last entry; see Allowance
-  std::uint64_t take_value_lookups();                           // see Databases::count_lookup()
+  const Allowance& allowance() const;  // of the last entry
+  std::uint64_t take_value_lookups();  // see Databases::count_lookup()
 
   // Answers a command that does not write. Returns an error reply if the command is unknown or has
   // a wrong number of arguments. A read changes nothing, so it does not matter whether the rules in

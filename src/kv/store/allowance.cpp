@@ -18,10 +18,17 @@ std::uint64_t cold_work_of(const Entry& entry) {
 void Allowance::begin_entry(const Limits& limits) {
   constexpr std::size_t kKeptKeysMax = 1024;  // a larger table takes long to clear
   limits_ = limits;
-  written_bytes_ = largest_bytes_ = hidden_work_ = scripts_ = 0;
+  written_bytes_ = largest_bytes_ = hidden_work_ = scripts_ = requests_ = 0;
   if (weights_.bucket_count() > kKeptKeysMax) weights_ = decltype(weights_)();
   if (!weights_.empty()) weights_.clear();
   if (!hidden_keys_.empty()) hidden_keys_ = decltype(hidden_keys_)();
+}
+
+std::uint64_t Allowance::requests_that_fit() const {
+  if (written_bytes_ == 0 && hidden_work_ == 0) return UINT64_MAX;
+  const std::uint64_t bytes_max = limits_.written_bytes + 2 * largest_bytes_;
+  const std::uint64_t by_bytes = requests_ * bytes_max / (written_bytes_ + 1);
+  return std::min(by_bytes, requests_ * kHiddenWorkMax / (hidden_work_ + 1)) + 1;
 }
 
 void Allowance::add_written(const Keyspace& keyspace, const Entry& entry) {

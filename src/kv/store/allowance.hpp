@@ -71,6 +71,9 @@ class Allowance {
   bool is_used_up() const {
     return written_bytes_ > limits_.written_bytes + largest_bytes_ || hidden_work_ > kHiddenWorkMax;
   }
+  void note_request() { ++requests_; }
+  // Returns how many requests like those of this entry would use up an allowance.
+  std::uint64_t requests_that_fit() const;
   // Returns nullopt if the entry has run no script.
   std::optional<std::uint64_t> hidden_work_per_script() const {
     return scripts_ == 0 ? std::nullopt : std::optional(hidden_work_ / scripts_);
@@ -86,6 +89,7 @@ class Allowance {
   std::uint64_t largest_bytes_ = 0;
   std::uint64_t hidden_work_ = 0;
   std::uint64_t scripts_ = 0;
+  std::uint64_t requests_ = 0;
   // Keys are known by their hashes. Each counts once, so a request that one replica has undone and
   // tried again counts as it does at the others.
   boost::unordered_flat_map<std::uint64_t, std::uint64_t> weights_;  // the highest of each key

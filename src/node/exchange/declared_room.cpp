@@ -37,11 +37,14 @@ DeclaredRoom::DeclaredRoom(Context& node)
 //
 // A room rises sooner than it falls. Otherwise two disks that are full one after the other could
 // look like a quorum.
-kv::MemberRoom DeclaredRoom::steady_room() {
+kv::MemberRoom DeclaredRoom::steady_room(const kv::MemberRoom& declared) {
   kv::MemberRoom room = node_.replica.tiering_room().declared;
   if (room.shared_disk_bytes == 0) return room;
   if (node_.now() >= sample_at_) {
     sample_at_ = node_.now() + kDiskSamplePause;
+    // After a start, the room in the log stands for the earlier samples.
+    if (shared_disk_bytes_.value() == 0 && declared.shared_disk_bytes != 0)
+      shared_disk_bytes_.add(declared.shared_disk_bytes);
     shared_disk_bytes_.add(room.shared_disk_bytes);
     confirmed_bytes_ =
         std::min(room.shared_disk_bytes, std::exchange(last_sample_, room.shared_disk_bytes));
@@ -76,12 +79,12 @@ void DeclaredRoom::write_missing() {
   // A node that joins would refuse the write, and the next one would come a second later.
   if (!node_.raft().membership().contains(node_.options.id) || !node_.replica.is_ready()) return;
   const bool leads = node_.raft().is_leader();
-  const kv::MemberRoom room = steady_room();
   const auto own = tiering.members.find(node_.options.id);
-  const bool is_room_right = own != tiering.members.end() && own->second &&
-                             is_about(own->second->memory_bytes, room.memory_bytes) &&
-                             is_about(own->second->disk_bytes, room.disk_bytes) &&
-                             is_about(own->second->shared_disk_bytes, room.shared_disk_bytes);
+  const auto declared = own == tiering.members.end() ? std::nullopt : own->second;
+  const kv::MemberRoom room = steady_room(declared.value_or(kv::MemberRoom()));
+  const bool is_room_right = declared && is_about(declared->memory_bytes, room.memory_bytes) &&
+                             is_about(declared->disk_bytes, room.disk_bytes) &&
+                             is_about(declared->shared_disk_bytes, room.shared_disk_bytes);
   if (is_room_right && (!leads || are_members_right())) return;
   const auto& members = node_.raft().membership().members;
   std::vector<std::string> words{std::string(kv::kSetRoom),

@@ -12,7 +12,7 @@ class DeclaredRoom {
   explicit DeclaredRoom(Context& node);
 
  private:
-  kv::MemberRoom steady_room();
+  kv::MemberRoom steady_room(const kv::MemberRoom& declared);
   bool are_members_right() const;
   void write_missing();
 

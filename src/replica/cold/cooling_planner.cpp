@@ -305,7 +305,7 @@ void CoolingPlanner::on(Instant now, result::ColdFilesTidied& tidied) {
     moving_.is_in_vain = false;
   }
   tidy_at_ = std::min(tidy_at_, now + config_.tiering.tidy_interval);
-  // A file stays in use while a held entry has loaded one of its values, although no key needs it.
+  // Compaction moves only the values of keys, and so may be unable to empty a file.
   const bool is_compacting = tidied_.frees_garbage && !moving_.has_failed && !moving_.is_in_vain;
   brake_.note_tidied(tidied_,
                      is_compacting || tidied_.freeing_bytes > 0 || situation_.is_making_snapshot);

@@ -50,6 +50,7 @@ class OwnResults final : public kv::ApplyEvents {
   }
   void applied(NodeId source, Index epoch, std::uint64_t seq, kv::Reply reply) override {
     if (source != self_) return keys_read_.clear();
+    has_applied_own_ = true;
     if (std::exchange(has_failed_call_, false) && reply.is_error()) {
       output_.failed_script_calls.back().error = kv::Reply::null();
     }
@@ -64,6 +65,7 @@ class OwnResults final : public kv::ApplyEvents {
     writes_.cut_short(epoch, next_seq);
     was_cut_short_ = true;
   }
+  bool has_applied_own() const { return has_applied_own_; }
   bool was_cut_short() const { return was_cut_short_; }
   void opened(NodeId source, std::uint64_t nonce, Index epoch) override {
     if (source == self_) writes_.opened(nonce, epoch);
@@ -128,8 +130,9 @@ class OwnResults final : public kv::ApplyEvents {
   Output& output_;
   std::size_t examined_ = output_.notices.size();  // so many notices wake no reader
   bool has_failed_call_ = false;                   // in the current request
-  bool was_cut_short_ = false;                     // a batch of this node
-  kv::KeyNames keys_read_;                         // see kv::ApplyEvents::keys_read
+  bool has_applied_own_ = false;
+  bool was_cut_short_ = false;  // a batch of this node
+  kv::KeyNames keys_read_;      // see kv::ApplyEvents::keys_read
 };
 
 }  // namespace holdfast::replica

@@ -96,6 +96,9 @@ class WriteQueue {
   void gap(Index epoch, std::uint64_t expected);
   // Sends the writes from `next_seq` on again, and only a few at a time; see kv::Allowance.
   void cut_short(Index epoch, std::uint64_t next_seq);
+  // Sends no write while `count` are under way. Each applied one raises the limit again. Otherwise
+  // many short entries could hold more work than a node can take back.
+  void limit_sent(std::size_t count) { sent_max_ = std::min(sent_max_, count); }
   void opened(std::uint64_t nonce, Index epoch);
   // The state was replaced by a snapshot, in which `epoch` is this node's epoch and `next_seq` its
   // next number. Writes that the snapshot includes end with the reply UNKNOWN, because their real

@@ -1,3 +1,5 @@
+#include "kv/store/allowance.hpp"
+
 #include <gtest/gtest.h>
 
 #include "kv/machine.hpp"
@@ -62,7 +64,15 @@ TEST_F(AllowanceTest, ScriptsReadLargeValues_OnlyUndeclaredOnesEndTheBatch) {
   const std::string script = "return redis.call('GETBIT', KEYS[1] or ARGV[1], 7)";
   EXPECT_EQ(executed_of(for_each_value({"EVAL", script, "1", ""}, 3)), kValues);
   EXPECT_EQ(executed_of(for_each_value({"EVAL", script, "0", ""}, 3)), 91U);
-  EXPECT_GT(machine.state().hidden_work_per_script(), 100'000U);
+  EXPECT_GT(machine.state().allowance().hidden_work_per_script(), 100'000U);
+}
+
+TEST_F(AllowanceTest, EntryIsShort_ItTellsHowManySuchRequestsFit) {
+  begin(kRules);
+  EXPECT_EQ(executed_of({{"SETBIT", "1", "7", "1"}}), 1U);
+  EXPECT_EQ(machine.state().allowance().requests_that_fit(), 5U);
+  EXPECT_EQ(executed_of({{"DEL", "1"}}), 1U);
+  EXPECT_GT(machine.state().allowance().requests_that_fit(), kValues);
 }
 
 TEST_F(AllowanceTest, Rules9_ExecuteTheWholeBatch) {
