@@ -301,13 +301,16 @@ class DisksTrial {
     count("all disks were full");
   }
 
-  // A quorum may free enough space by compaction, and go on without a node that can't.
+  // Writes follow the pace of a quorum. So a minority may have used up its reserve or its memory
+  // by the time at which they are refused.
   bool is_left_behind(NodeId node) const {
-    const auto has_room = [this](NodeId other) {
-      return replica_of(other) != nullptr && !replica_of(other)->disks().is_full();
+    const auto follows_log = [this](NodeId one) {
+      const replica::Replica* replica = replica_of(one);
+      return replica != nullptr && replica->disks().can_write() &&
+             !replica->status().tiering.is_stalled;
     };
-    return replica_of(node) != nullptr && replica_of(node)->status().tiering.is_stalled &&
-           std::ranges::count_if(voters_, has_room) > std::ssize(voters_) / 2;
+    return !follows_log(node) &&
+           std::ranges::count_if(voters_, follows_log) > std::ssize(voters_) / 2;
   }
 
   // The trims must be refused before the values that they warm take the memory of a quorum.

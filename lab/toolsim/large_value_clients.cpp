@@ -115,6 +115,7 @@ void LargeValueClients::change_all_in_scripts(std::size_t client) {
 
 void LargeValueClients::run_until(const World::Condition& is_over) {
   std::vector<std::function<void()>> clients;
+  clients.reserve(kClients);
   for (std::size_t client = 0; client < kClients; ++client) {
     clients.emplace_back([&, client] {
       while (!world_.run_until(is_over, rng_.mostly_low(1ms, 1500ms))) {
@@ -140,6 +141,7 @@ void LargeValueClients::change_all() {
 void LargeValueClients::send_for_each_value(
     const std::function<Request(LargeValue&)>& request_for) {
   std::vector<std::function<void()>> clients;
+  clients.reserve(kClients);
   for (std::size_t client = 0; client < kClients; ++client) {
     clients.emplace_back([&, client] {
       Requests writes;
@@ -177,7 +179,8 @@ void LargeValueClients::insist(const Requests& requests, const std::string& comp
                                const World::Condition& is_excused) {
   for (const Instant end = world_.deadline();; world_.run_for(kRetryPause)) {
     const Answers answers = send(node ? node : rng_.pick(nodes_), requests);
-    if (answers.are_complete || (is_excused && is_excused())) return;
+    if (answers.are_complete) return;
+    if (is_excused && is_excused() && answers.last_error.contains("MISCONF")) return;
     if (world_.now() > end)
       throw World::Violation(complaint + ": " + answers.last_error + describe_());
   }

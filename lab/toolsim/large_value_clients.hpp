@@ -34,7 +34,7 @@ class LargeValueClients {
   void trim_all();
   // The same with a small change of each value that has one.
   void change_all();
-  // These two repeat their requests until they succeed, or until `is_excused` is true.
+  // These two repeat their requests until they succeed. MISCONF is accepted if `is_excused`.
   void read(double share, NodeId node, const World::Condition& is_excused = {});
   void delete_newest(std::size_t count);
   void allow_eviction();  // of the values that exist now

@@ -238,7 +238,7 @@ void Replica::tick(Instant now) {
   state_->now = now;
   state_->core.tick(now);
   state_->writes.tick(now, state_->core.is_leader());
-  state_->reads.tick(now);
+  state_->reads.tick(now, state_->cooling.is_stalled());
 }
 
 void Replica::set_known_rules(std::uint32_t version) {

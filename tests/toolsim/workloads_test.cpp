@@ -129,8 +129,9 @@ TEST(SeedsWithSmallDisks, TheStoreAlwaysGetsOutAgain) {
 // - Two disks that were full one after the other counted as a quorum.
 // - Entries had no allowance until the only voter had told its room.
 // - The brake waited for a compaction that could not empty its file.
+// - A node whose disk took no values blamed the majority for its failed reads.
 TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
-  for (const std::uint64_t seed : {66, 118, 165, 216, 340, 433, 1427, 1967, 166})
+  for (const std::uint64_t seed : {66, 118, 165, 216, 340, 433, 1427, 1967, 166, 1587})
     EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
 }
 

@@ -342,7 +342,7 @@ void CoolingPlanner::describe(TieringStatus& status) const {
   status.data_bytes = machine_.footprint_on_disk();
   status.data_bytes_max = machine_.disk_bytes_max();
   status.cooling_failure = failure_;
-  status.is_stalled = holds_entries_ && !can_cool();
+  status.is_stalled = is_stalled();
 }
 
 }  // namespace holdfast::replica

@@ -55,6 +55,8 @@ class CoolingPlanner {
   }
   // Whether no entry may be applied until more values are cold. It changes only in step().
   bool holds_entries() const { return holds_entries_; }
+  // Whether that lasts until the disk takes values again.
+  bool is_stalled() const { return holds_entries_ && !can_cool(); }
   bool holds_reads() const { return holds_entries_ && is_at_once() && can_cool(); }
   // Whether so many values were read or written since step() that the turn should end. One turn
   // could otherwise bring any amount of data into memory.

@@ -30,6 +30,17 @@ std::size_t long_read_bytes(const Completion& completion) {
   return 2 * completion.timings.command.size() + kKeyspaceBytes;
 }
 
+kv::Reply unconfirmed_error() {
+  return kv::Reply::error(resp::ErrorCode::kClusterDown,
+                          {"no majority confirmed the read in time; try again"});
+}
+
+kv::Reply stalled_error() {
+  return kv::Reply::error(resp::ErrorCode::kDiskFull,
+                          {"this node lacks the newest writes, because its memory is full and its "
+                           "disk takes no values; read from another node"});
+}
+
 kv::Reply late_value() {
   return kv::Reply::error(resp::ErrorCode::kTryAgain,
                           {"the disk has not returned a cold value in time"});
@@ -429,21 +440,21 @@ void ReadQueue::refuse_all(std::vector<Read>& reads, const kv::Reply& refusal) {
   });
 }
 
-void ReadQueue::tick(Instant now) {
+void ReadQueue::tick(Instant now, bool is_stalled) {
   if (awaits_answer() && now - asked_at_ >= resend_after_) {
     asks_again_ = true;
     asked_at_ = now;
     resend_after_ = std::min(resend_after_ * 2, config_.resend_interval * kRepeatGrowthMax);
   }
-  const auto expire = [&](const Read& read) {
-    if (extension_.end_of(read.deadline) > now) return false;
-    completions_.push_back(
-        {read.key, kv::Reply::error(resp::ErrorCode::kClusterDown,
-                                    {"no majority confirmed the read in time; try again"})});
-    return true;
+  const auto expire = [&](std::vector<Read>& reads, bool awaits_disk) {
+    drop_if(reads, [&](const Read& read) {
+      if (extension_.end_of(read.deadline) > now) return false;
+      completions_.push_back({read.key, awaits_disk ? stalled_error() : unconfirmed_error()});
+      return true;
+    });
   };
-  for (Group& group : groups_) drop_if(group.reads, expire);
-  drop_if(unrequested_, expire);
+  for (Group& group : groups_) expire(group.reads, is_stalled && group.index);
+  expire(unrequested_, false);
   drop_empty_groups();
   long_reads_.expire(now, extension_);
 }

@@ -108,8 +108,9 @@ class ReadQueue {
   void refuse_unconfirmed(const kv::Reply& refusal);
   // Instead of answer(): completes the reads that wait for no index with `refusal`.
   void refuse_ready(const kv::Reply& refusal);
-  // Repeats a request without an answer, and completes reads that have waited too long.
-  void tick(Instant now);
+  // Repeats a request without an answer, and completes reads that have waited too long. If the
+  // node `is_stalled`, the error of confirmed reads names its disk; see CoolingPlanner.
+  void tick(Instant now, bool is_stalled);
   void extend(const DeadlineExtension& extension) { extension_ = extension; }
   // The client's searches that wait for a thread, an index or each other get an error.
   void cancel_searches(std::uint64_t client);
