@@ -127,7 +127,7 @@ class TestRoom:
 
         (node.data / "damaged-1/cold").mkdir(parents=True)
         other.rename(node.data / "damaged-1/cold/old")
-        await_problem(cluster, "no_room", "190 MiB in the node's data folder, in damaged-1")
+        await_problem(cluster, "no_room", "190 MiB of old data aside, in damaged-1")
         shutil.rmtree(node.data / "damaged-1")
         for one in (node, leader):
             wait_until("the recovery", lambda: f"node {node.id} has room for the data again" in one.log())

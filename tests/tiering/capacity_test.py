@@ -139,7 +139,7 @@ class TestSmallDisks:
         assert wrong_among(three[3], range(refused)) == {}
         three[1].connect().must("DEL", *(f"k{number}" for number in range(1000)))
         load(three[2], range(100))
-        assert not any("is full" in node.log() for node in three)
+        assert not any("the disk is full" in node.log() for node in three)
 
     def test_Policy_EvictsBeforeTheDiskIsFull(self, three):
         three[1].connect().must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")

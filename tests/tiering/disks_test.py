@@ -81,11 +81,15 @@ class TestWithinTheRoom:
     def test_BackupKeepsOldFilesForLong_ItIsEndedAndSaysWhy(self, on_disks):
         node = on_disks(190)[1]
         load_bitmaps(node)
-        backup = node.connect(binary=True)
-        number = backup.must("RAFT", "FETCH", 0, 1000)[2]
+        # Each backup keeps another version of all values, and the disk can't hold four.
+        backups = [node.connect(binary=True) for _ in range(3)]
+        numbers = []
         with node.connect(timeout=300) as client:
-            client.must_all([("SETBIT", key, bit, 1) for bit in range(3) for key in BITMAPS])
-        assert "writes needed its space" in backup.do("RAFT", "FETCH", 1000, 1000, number)
+            for bit, backup in enumerate(backups):
+                client.must("RAFT", "SNAPSHOT")
+                numbers.append(backup.must("RAFT", "FETCH", 0, 1000)[2])
+                client.must_all([("SETBIT", key, bit, 1) for key in BITMAPS])
+        assert "writes needed its space" in backups[0].do("RAFT", "FETCH", 1000, 1000, numbers[0])
         assert "This node has ended it" in node.log() and "is full" not in node.log()
 
 

@@ -81,8 +81,8 @@ void keep_room_of_old_rules(Databases& databases, std::uint32_t old_rules, std::
   Tiering tiering = databases.tiering();
   const std::uint64_t old_bytes = databases.disk_bytes(old_rules);
   if (!tiering.is_on || old_bytes == 0) return;
-  __extension__ using Wide = unsigned __int128;
-  const Wide scaled = Wide{tiering.floor_for(old_bytes)} * databases.disk_bytes(rules);
+  __extension__ using Product = unsigned __int128;
+  const Product scaled = Product{tiering.floor_for(old_bytes)} * databases.disk_bytes(rules);
   tiering.disk_floor = static_cast<std::uint64_t>(scaled / old_bytes) + 1;
   databases.set_tiering(std::move(tiering));
 }

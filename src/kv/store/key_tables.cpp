@@ -214,8 +214,8 @@ std::uint64_t KeyTables::tiered_memory_of_slot(std::uint16_t number) const {
   const auto [indexable, others] = slot_tiered_memory_[number];
   if (totals_.indexed_memory == 0) return indexable + others;
   const std::uint64_t all = memory_kept_by(prefix_totals_.effect_of_all());
-  __extension__ using Wide = unsigned __int128;
-  return static_cast<std::uint64_t>(Wide{indexable} * (all - totals_.indexed_memory) / all) +
+  __extension__ using Product = unsigned __int128;
+  return static_cast<std::uint64_t>(Product{indexable} * (all - totals_.indexed_memory) / all) +
          others;
 }
 

@@ -1,5 +1,7 @@
 #include "storage/disk/spare_files.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -130,7 +132,7 @@ std::uint64_t bytes_of_spare_files(Disk& disk, const std::string& dir) {
     if (!name.ends_with(kSpareSuffix)) continue;
     ++count;
     if (file_bytes != 0) continue;
-    if (const auto file = disk.open(dir + "/" + name, OpenMode::kRead))
+    if (const auto file = disk.open(fmt::format("{}/{}", dir, name), OpenMode::kRead))
       file_bytes = (*file)->size().value_or(0);
   }
   return count * file_bytes;

@@ -66,6 +66,7 @@ TEST_F(FewDescriptors, ConnectionsTakeAllThatTheyMay_ManyThreadsReadAllFilesAndO
   accept_all_connections();
   EXPECT_GT(connections_.size(), kLimit / 2);
   std::vector<std::jthread> readers;
+  readers.reserve(32);
   for (std::size_t reader = 0; reader < 32; ++reader) {
     readers.emplace_back([this, reader] {
       for (std::size_t i = 0; i < 300; ++i) EXPECT_TRUE(is_readable((i * reader) % files_.size()));
