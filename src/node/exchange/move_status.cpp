@@ -115,10 +115,10 @@ std::array<MemberRoom, 2> own_rooms(const Context& node) {
 }
 
 // Like own_rooms(), but for the disk of a node with data tiering. A move stops below the size at
-// which eviction begins. A node without a memory limit cools nothing, so its snapshots hold all
-// data.
+// which eviction begins. It can wait, so the files of other programs count at each member. A node
+// without a memory limit cools nothing, so its snapshots hold all data.
 std::array<MemberRoom, 2> own_disk_rooms(const Context& node) {
-  const std::uint64_t limit = node.replica.tiering_room().declared.disk_bytes;
+  const std::uint64_t limit = node.replica.tiering_room().declared.shared_disk_bytes;
   const std::uint64_t data = node.replica.machine().footprint_on_disk();
   const auto with = [&](std::uint64_t used) {
     const std::uint64_t bytes =
