@@ -48,6 +48,8 @@ class SmallTarget {
       if (!world_.plan().configure || world_.plan().has_tiering)
         target.process(node).set_disk_size(4 * kBytesMax);
     }
+    // The nodes must measure their disks first. A tiered cache evicts if these shrink after a move.
+    if (world_.plan().has_tiering) world_.run_for(std::chrono::seconds(1));
     if (rng_.chance(0.5))
       world_.ask(kHomeShard, {"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   }

@@ -135,6 +135,13 @@ TEST(SeedsWithSmallDisks, ThoseThatFoundBugs_BreakNothing) {
     EXPECT_EQ(run(plan_of_seed(seed, "disks")).violation, std::nullopt) << "seed " << seed;
 }
 
+TEST(SeedsWithSmallDisks, TargetOfAMove_KeepsRoomForItsOwnWrites) {
+  for (const std::uint64_t seed : {2, 10}) {
+    const Plan plan = plan_of_seed(seed, "room", {}, true);
+    EXPECT_EQ(run(plan).violation, std::nullopt) << "seed " << seed;
+  }
+}
+
 TEST(SeedsWithTools, WithoutShards_BreakNothing) {
   for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
     const Counters counters =
