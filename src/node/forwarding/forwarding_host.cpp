@@ -9,6 +9,7 @@
 #include "kv/request/rights.hpp"
 #include "kv/request/transaction.hpp"
 #include "replica/writes/write_queue.hpp"
+#include "resp/errors.hpp"
 
 namespace holdfast::node {
 namespace {
