@@ -1,5 +1,6 @@
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -22,11 +23,12 @@ struct AuditEntry {
   std::optional<std::uint32_t> database = {};
   std::vector<std::string> arguments = {};
   std::uint64_t count = 1;
+  bool is_unprivileged = false;  // the client has caused it without any administrative right
 
-  bool operator==(const AuditEntry&) const = default;
+  auto operator<=>(const AuditEntry&) const = default;
   // Whether a client can cause any number of such entries without administrative rights.
   bool is_routine() const {
-    return event == kv::AuditEvent::kLogin || event == kv::AuditEvent::kScript ||
+    return is_unprivileged || event == kv::AuditEvent::kLogin || event == kv::AuditEvent::kScript ||
            outcome == kv::AuditOutcome::kDenied || outcome == kv::AuditOutcome::kFailed;
   }
 };

@@ -19,6 +19,7 @@ enum class AuditEvent : std::uint8_t {
   kFunctions,
   kMembers,
   kSlots,
+  kClients,
   kShutdown,
   kScript,  // a script has an unknown outcome, so its commands may be missing from the log
   kStart,
@@ -34,10 +35,14 @@ struct AuditRule {
   bool shows_arguments = true;  // except those of Command::is_secret
   // A transfer repeats the command, so a connection gets one line for all equal calls.
   bool is_repeated = false;
+  std::string_view last_word = {};  // if it is set, only the calls that end with it are recorded
 
   constexpr explicit operator bool() const { return event != AuditEvent::kNone; }
-  constexpr AuditRule without_arguments() const { return {event, false, is_repeated}; }
-  constexpr AuditRule repeated() const { return {event, shows_arguments, true}; }
+  constexpr AuditRule without_arguments() const { return {event, false, is_repeated, last_word}; }
+  constexpr AuditRule repeated() const { return {event, shows_arguments, true, last_word}; }
+  constexpr AuditRule only_with(std::string_view word) const {
+    return {event, shows_arguments, is_repeated, word};
+  }
 };
 
 namespace audit {
@@ -52,6 +57,7 @@ inline constexpr AuditRule kSettings{AuditEvent::kSettings};
 inline constexpr AuditRule kFunctions{AuditEvent::kFunctions};
 inline constexpr AuditRule kMembers{AuditEvent::kMembers};
 inline constexpr AuditRule kSlots{AuditEvent::kSlots};
+inline constexpr AuditRule kClients{AuditEvent::kClients};
 inline constexpr AuditRule kShutdown{AuditEvent::kShutdown};
 }  // namespace audit
 

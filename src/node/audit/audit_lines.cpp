@@ -14,16 +14,18 @@
 namespace holdfast::node {
 namespace {
 
-constexpr std::array kAuditEventNames{"",         "login",    "flush",     "import",  "fetch",
-                                      "users",    "settings", "functions", "members", "slots",
-                                      "shutdown", "script",   "start",     "stop",    "lost"};
+constexpr std::array kAuditEventNames{
+    "",        "login", "flush",   "import",   "fetch",  "users", "settings", "functions",
+    "members", "slots", "clients", "shutdown", "script", "start", "stop",     "lost"};
 static_assert(kAuditEventNames.size() == std::to_underlying(kv::AuditEvent::kLost) + 1);
 constexpr std::array kAuditOutcomeNames{"ok", "denied", "failed", "unknown"};
 
 // A text that is cut ends with its checksum, so that long names with one beginning still differ.
 std::string json_string(std::string_view bytes) {
   constexpr std::size_t kBytesMax = 256;
-  std::string text = health::as_text(bytes.substr(0, kBytesMax));
+  // A name that only looks like an escape must differ from the name with that byte.
+  const std::string start(bytes.substr(0, kBytesMax));
+  std::string text = health::as_text(absl::StrReplaceAll(start, {{"\\x", "\\x5cx"}}));
   if (bytes.size() > kBytesMax)
     text += fmt::format("... ({} bytes, {:016x})", bytes.size(), checksum(bytes));
   // Some readers take these two characters for line breaks.

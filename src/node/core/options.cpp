@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/integer.hpp"
 #include "config/memory_limit.hpp"
 
 namespace holdfast::node {
@@ -227,18 +226,6 @@ bool names_remote_nodes(const Options& options) {
   };
   return std::ranges::any_of(options.cluster, is_remote) ||
          !std::ranges::all_of(options.join, stays_on_loopback);
-}
-
-std::string certificate_name(NodeId node, const std::string& cluster_name) {
-  return "node-" + std::to_string(node.value()) + (cluster_name.empty() ? "" : ".") + cluster_name;
-}
-
-std::optional<NodeId> certified_node(const std::string& name, const std::string& cluster_name) {
-  const std::size_t begin = name.find('-') + 1;
-  const auto id =
-      parse_unsigned<std::uint64_t>(std::string_view(name).substr(begin, name.find('.') - begin));
-  if (!id || certificate_name(NodeId(*id), cluster_name) != name) return std::nullopt;
-  return NodeId(*id);
 }
 
 Address advertised_address(const Options& options, const Address& bound) {

@@ -3,10 +3,13 @@
 #include <optional>
 #include <string>
 
+#include "config/node_names.hpp"
 #include "config/options.hpp"
 
 namespace holdfast::node {
 
+using config::certificate_name;
+using config::certified_node;
 using config::down_after;
 using config::kNodeIdMax;
 using config::Options;
@@ -34,11 +37,6 @@ inline bool stays_on_loopback(const Address& address) {
 }
 // Whether --cluster or --join names another node that seems not to be on loopback.
 bool names_remote_nodes(const Options& options);
-
-// The common name of a node's certificate: "node-3", or "node-3.shop" if --cluster-name is `shop`.
-std::string certificate_name(NodeId node, const std::string& cluster_name);
-// The node to which this common name belongs. Returns nullopt for every other name.
-std::optional<NodeId> certified_node(const std::string& name, const std::string& cluster_name);
 
 // Returns nothing if the options fit together, otherwise one line that says what is wrong and how
 // to correct it. REQUIRES: each value is in the range of its row.
