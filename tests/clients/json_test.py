@@ -69,6 +69,18 @@ class Replies:
                 assert connection.ask_all(commands) == replies
                 assert connection.ask_all([["MULTI"], *commands, ["EXEC"]])[-1] == b"*2\r\n" + b"".join(replies)
 
+    def test_TypesInALargeDocument_HaveTheShapeThatTheLibraryWants(self, shape):
+        shape.connect().must("JSON.SET", "d", "$", json.dumps([{"n": 1}] * 30_000))
+        shape.await_move()
+        types = b"*30000\r\n" + b"$7\r\ninteger\r\n" * 30_000
+        with wire.Connection(shape.entry.port) as connection:
+            assert connection.ask("JSON.TYPE", "d", "$..n") == types
+            connection.ask("HELLO", 3)
+            assert connection.ask("JSON.TYPE", "d", "$..n") == b"*1\r\n" + types
+            connection.ask("CLIENT", "SETINFO", "LIB-NAME", "GlidePy")
+            assert connection.ask("JSON.TYPE", "d", "$..n") == types
+            assert connection.ask("JSON.DEBUG", "MEMORY", "d", "$..n") == b"*30000\r\n" + b":1\r\n" * 30_000
+
     def test_Numbers_ComeBackExactly(self, shape):
         doubles = [one for one in struct.unpack("2000d", random.Random(1).randbytes(16000)) if one == one]
         numbers = [2**53 + 1, 2**63 - 1, -2**63, 2**64 - 1, 1.0, -0.0, 5e-324, *doubles]

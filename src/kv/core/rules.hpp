@@ -144,6 +144,7 @@ inline constexpr Feature kRecordBytes{10};        // the room on disk counts the
 inline constexpr Feature kIndexedTypes{10};       // an index keeps only its own type of keys in memory
 inline constexpr Feature kSizesFromStubs{10};     // LLEN, MEMORY USAGE and the like don't count as uses of a value
 inline constexpr Feature kPrefixCounts{10};       // the keys of a new index's prefixes are counted in steps
+inline constexpr Feature kJsonEstimates{10};      // all reads of JSON documents estimate the work of their paths
 }  // namespace feature
 // clang-format on
 

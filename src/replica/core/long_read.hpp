@@ -22,6 +22,17 @@ struct LongRead {
   std::size_t lane() const { return kv::lane_of(read.work); }
 };
 
+// Only the client's connection knows which of the shapes it wants, so both are encoded.
+inline void encode_each(kv::Reply::Shapes& shapes, ReplyEncoder encode) {
+  for (kv::Reply& shape : shapes.items) {
+    PageBuffer pages;
+    encode(shape, pages);
+    kv::Reply::Encoded encoded;
+    pages.take(pages.size(), encoded.bytes);
+    shape = {std::move(encoded)};
+  }
+}
+
 // Returns the argument for Replica::job_done(). May be called on any thread.
 inline Completion execute(LongRead job) {
   if (job.abandoned.stop_requested()) return std::move(job.completion);
@@ -30,6 +41,9 @@ inline Completion execute(LongRead job) {
   kv::Reply reply = job.read.execute();
   if (reply.is_null()) job.completion.unfinished = std::move(job.read.longer);
   if (reply.is_error() || reply.is_null() || job.encode == nullptr) {
+    job.completion.reply = std::move(reply);
+  } else if (auto* shapes = std::get_if<kv::Reply::Shapes>(&reply.value)) {
+    encode_each(*shapes, job.encode);
     job.completion.reply = std::move(reply);
   } else if (!job.abandoned.stop_requested()) {
     job.completion.reply = kv::Reply::ok();

@@ -30,6 +30,23 @@ TEST_F(JsonRules, PatternsAndCauses_ComeWithNewRules) {
   EXPECT_THAT(error_of(machine_.run(bad)), HasSubstr("trailing comma"));
 }
 
+TEST_F(JsonRules, ReadsThatVisitALargeDocument_LeaveTheNodesThread) {
+  std::string text = "[0";
+  while (text.size() < 200'000) text += R"(,{"sku":1})";
+  ASSERT_EQ(machine_.run({"JSON.SET", "d", "$", text + "]"}), kOk);
+  const auto is_detached = [&](const Words& words) {
+    DetachedRead detached;
+    const auto args = views(words);
+    machine_.state().read(parse_call(args), {}, kShortReadWorkMax, detached);
+    return detached && detached.execute() == machine_.run(words);
+  };
+  EXPECT_TRUE(is_detached({"JSON.TYPE", "d", "$..sku"}));
+  EXPECT_TRUE(is_detached({"JSON.DEBUG", "MEMORY", "d", "$..sku"}));
+  EXPECT_TRUE(is_detached({"JSON.GET", "d", "$..sku", "$..name"}));
+  EXPECT_FALSE(is_detached({"JSON.TYPE", "d"}));
+  EXPECT_FALSE(is_detached({"JSON.DEBUG", "MEMORY", "d", "$[7]"}));
+}
+
 TEST_F(JsonRules, ListOfWords_CountsItsSizeOnlyUnderOlderRules) {
   machine_.raise_rules(feature::kPathPatterns.since);
   ASSERT_EQ(machine_.run({"JSON.SET", "d", "$", "[\"" + std::string(200'000, 'x') + "tea\"]"}),

@@ -267,7 +267,8 @@ constexpr std::uint64_t kVisitedByteWork = 8;
 // costs `matched_byte_work` per byte of that match. Any other path may visit the whole document.
 std::uint64_t work_of_path(const EstimatedCall& call, std::string_view text,
                            std::uint64_t matched_byte_work) {
-  const Document* document = find_typed<Document>(call.keyspace, call.args[1]).value_or(nullptr);
+  const std::string_view key = call.args[static_cast<std::size_t>(call.row.keys.first)];
+  const Document* document = find_typed<Document>(call.keyspace, key).value_or(nullptr);
   if (document == nullptr || kVisitedByteWork * document->size() < kShortReadWorkMax) return 0;
   const auto path = Path::parse_argument(text, json_rules(call.rules));
   if (!path) return 0;
@@ -282,6 +283,13 @@ std::uint64_t work_of_read(const EstimatedCall& call) {
   return work_of_path(call, call.args.size() > 2 ? call.args[2] : ".", kMatchedByteWork);
 }
 
+// The same for a command whose last argument is the path, and that reads no bytes of its matches.
+template <std::size_t kPathAt>
+std::uint64_t work_of_matching(const EstimatedCall& call) {
+  if (!has(call.rules, feature::kJsonEstimates) || call.args.size() <= kPathAt) return 0;
+  return work_of_path(call, call.args[kPathAt], 0);
+}
+
 // Estimates the work of a command with several paths or keys as the total size of its documents.
 // This is rough, but cheaper than evaluating the paths.
 std::uint64_t work_of_documents(const EstimatedCall& call) {
@@ -294,7 +302,11 @@ std::uint64_t work_of_documents(const EstimatedCall& call) {
 }
 
 std::uint64_t work_of_get(const EstimatedCall& call) {
-  return call.args.size() <= 3 ? work_of_read<1>(call) : work_of_documents(call);
+  if (call.args.size() <= 3) return work_of_read<1>(call);
+  std::uint64_t work = work_of_documents(call);
+  if (!has(call.rules, feature::kJsonEstimates)) return work;
+  for (const std::string_view word : call.args.subspan(2)) work += work_of_path(call, word, 0);
+  return std::min(work, kWorkMax);
 }
 
 // Returns a Work that uses the estimate `on_data` only for a standalone command. In a transaction
@@ -304,8 +316,6 @@ constexpr Work estimated(std::uint64_t (*on_data)(const EstimatedCall&)) {
           .as_part = [](const EstimatedCall&, std::uint64_t) { return std::uint64_t{0}; }};
 }
 
-// JSON.TYPE deliberately has no work estimate, so that it never runs on another thread. Its reply
-// has a RESP2 and a RESP3 form, and that thread would encode it before the right form is chosen.
 // clang-format off
 constexpr Command kCommands[] = {
     {.name = "json.arrindex", .arity = -4, .keys = one_key(Use::kRead),
@@ -317,6 +327,7 @@ constexpr Command kCommands[] = {
      .since = "8.0.0", .syntax = "key [path]",
      .summary = "Counts the elements of arrays in a document."},
     {.name = "json.debug|memory", .arity = -3, .keys = second_key(Use::kRead), .run = debug_memory,
+     .work = estimated(work_of_matching<3>),
      .since = "8.0.0", .syntax = "key [path]",
      .summary = "Counts the bytes of values in a document, as compact text."},
     {.name = "json.get", .arity = -2, .flags = flag::kCountsHits, .keys = one_key(Use::kRead),
@@ -344,6 +355,7 @@ constexpr Command kCommands[] = {
      .since = "8.0.0", .syntax = "key [path]",
      .summary = "Counts the bytes of strings in a document."},
     {.name = "json.type", .arity = -2, .keys = one_key(Use::kRead), .run = type,
+     .work = estimated(work_of_matching<2>),
      .since = "8.0.0", .syntax = "key [path]",
      .summary = "Names the types of values in a document."},
 };
