@@ -24,11 +24,34 @@ std::uint64_t backlog_of_chats(std::string_view info) {
   return parse_unsigned<std::uint64_t>(info.substr(0, info.find(','))).value();
 }
 
+constexpr int kChats = 20;
+
+// Returns the commands that change each conversation in one of several ways. The estimate of a node
+// can't know the work of the scripts.
+Talk::Commands draw_edits(Rng& rng) {
+  constexpr const char* kEditScript =
+      R"lua(if ARGV[2] == 'real' then redis.call('json.arrappend', ARGV[1], '$', '"ok"') end)lua";
+  const std::uint64_t kind = rng.below(4);
+  Talk::Commands edits;
+  for (int i = 1; i <= kChats; ++i) {
+    const std::string chat = fmt::format("chat:{}", i);
+    if (kind == 0) {
+      edits.push_back({"JSON.ARRAPPEND", chat, "$", R"("thanks")"});
+    } else if (kind == 1) {
+      const std::string source =
+          fmt::format(R"(redis.call('json.arrappend', '{}', '$', '"{}"'))", chat, rng.below(1000));
+      edits.push_back({"EVAL", source, "0"});
+    } else {
+      edits.push_back({"EVAL", kEditScript, "0", chat, kind == 2 ? "real" : "dry"});
+    }
+  }
+  return edits;
+}
+
 }  // namespace
 
 // The documents are in database 3, so no move can add to the backlog.
 void edit_conversations(Promise& promise) {
-  constexpr int kChats = 20;
   constexpr int kBursts = 4;
   constexpr std::uint64_t kBacklogMax = 10;
   constexpr const char* kCreateScript = R"lua(
@@ -49,9 +72,7 @@ end
          {"EVAL", kCreateScript, "0", std::to_string(kChats)},
          {"FT.SEARCH", "chats", "*", "LIMIT", "0", "0"}}));
     if (!client.is_open()) continue;
-    Talk::Commands burst;
-    for (int i = 1; i <= kChats; ++i)
-      burst.push_back({"JSON.ARRAPPEND", fmt::format("chat:{}", i), "$", R"("thanks")"});
+    Talk::Commands burst = draw_edits(client.rng());
     burst.push_back({"INFO", "search"});
     const Instant began = world.now();
     const std::vector<resp::Value> replies = client.ask_all(burst);

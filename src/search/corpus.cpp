@@ -100,14 +100,20 @@ Corpus::Record& Corpus::withdraw(DocumentId id) {
 
 // Replacing a document removes its terms and adds new ones, so it takes twice the work of adding
 // it. An update that has left the terms alone says nothing about that, so the old estimate stays.
-void Corpus::note_work(Content& content, const Source& now) {
-  const std::uint64_t old_weight = content.source.weight();
+void Corpus::note_work(Record& record, const Source& now) {
+  Content& content = record.content.edit();
+  const std::uint64_t old_weight = record.state == State::kIndexed ? content.source.weight() : 0;
   const std::uint64_t work =
       old_weight == 0 ? 2 * jobs_.work
                       : std::max(jobs_.work, content.rewrite_work *
                                                  std::min(now.weight(), old_weight) / old_weight);
   content.rewrite_work = static_cast<std::uint32_t>(std::min<std::uint64_t>(work, UINT32_MAX));
-  totals_.rewrite_work_max = std::max(totals_.rewrite_work_max, content.rewrite_work);
+}
+
+std::optional<std::uint64_t> Corpus::rewrite_work(DocumentId id) const {
+  const Record& record = records_[id];
+  if (record.state != State::kIndexed) return std::nullopt;
+  return record.content->rewrite_work;
 }
 
 void Corpus::note_failure(Content& content, DocumentUpdate::Failure failure) {
@@ -146,7 +152,7 @@ std::uint64_t Corpus::go_on(std::uint64_t work_max) {
   Record& record = withdraw(update.id());
   Content& content = record.content.edit();
   Source now = update.take_source();
-  note_work(content, now);
+  note_work(record, now);
   content.source.discard(jobs_.garbage);
   content.source = std::move(now);
   record.state = update.failure() ? State::kFailed : State::kIndexed;

@@ -60,7 +60,7 @@ class Corpus {
   std::string_view key(DocumentId id) const { return records_[id].content->key; }
   const Source& source(DocumentId id) const { return records_[id].content->source; }
   std::uint32_t words(DocumentId id) const { return records_[id].words; }
-  std::uint32_t rewrite_work(DocumentId id) const { return records_[id].content->rewrite_work; }
+  std::optional<std::uint64_t> rewrite_work(DocumentId id) const;  // nullopt if it has failed
   FieldValues values(DocumentId id, std::size_t field, Budget& budget) const;
 
   struct Census {
@@ -72,7 +72,6 @@ class Corpus {
 
   std::uint64_t size() const { return keys_.size() - failures_.count; }
   std::uint64_t total_words() const { return totals_.words; }
-  std::uint32_t rewrite_work_max() const { return totals_.rewrite_work_max; }
   std::uint64_t table_bytes() const;  // the memory usage, excluding the FieldIndexes
   const Failures& failures() const { return failures_; }
 
@@ -107,7 +106,6 @@ class Corpus {
     std::uint64_t words = 0;
     std::uint64_t expiring = 0;
     std::uint64_t key_bytes = 0;
-    std::uint32_t rewrite_work_max = 0;  // the highest that any document has had
   };
   // The state of the tasks that are spread over several calls. It is deliberately not copied, so a
   // copy of the Corpus has no unfinished task.
@@ -129,7 +127,7 @@ class Corpus {
   void free_record(DocumentId id);
   // Subtracts a document from the totals. The caller must then set the record's new state.
   Record& withdraw(DocumentId id);
-  void note_work(Content& content, const Source& now);
+  void note_work(Record& record, const Source& now);
   void note_failure(Content& content, DocumentUpdate::Failure failure);
   bool go_on(DocumentUpdate& job, std::uint64_t& work, std::uint64_t work_max);
 

@@ -43,11 +43,7 @@ std::uint64_t Index::go_on(std::uint64_t work_max) {
 
 std::optional<std::uint64_t> Index::work_to_replace(std::string_view key) const {
   const auto id = corpus_->find(key);
-  return id ? std::optional(corpus_->rewrite_work(*id)) : std::nullopt;
-}
-
-std::uint64_t Index::work_to_replace_max() const {
-  return corpus_->rewrite_work_max();
+  return id ? corpus_->rewrite_work(*id) : std::nullopt;
 }
 
 std::uint64_t Index::clean_up(std::uint64_t work_max) {

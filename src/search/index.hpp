@@ -47,9 +47,8 @@ class Index {
   bool is_busy() const;
   std::uint64_t go_on(std::uint64_t work_max);
   // Estimates the work of a put() that changes all values of the key's document. Returns nullopt if
-  // the index lacks the document.
+  // the index has not read these values, because it lacks the document or the document has failed.
   std::optional<std::uint64_t> work_to_replace(std::string_view key) const;
-  std::uint64_t work_to_replace_max() const;  // an upper bound for all documents
   // Frees the postings of removed documents. Until then they take memory, but affect no result.
   std::uint64_t clean_up(std::uint64_t work_max);
   bool has_garbage() const;

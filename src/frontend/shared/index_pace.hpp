@@ -12,10 +12,6 @@
 #include "frontend/shared/write_progress.hpp"
 #include "kv/machine/index_demand.hpp"
 
-namespace holdfast::kv {
-class Indexer;
-}
-
 namespace holdfast::frontend {
 
 // Decides when this node may submit a write that causes indexing, so that the indexes' backlog
@@ -26,6 +22,9 @@ namespace holdfast::frontend {
 // on while the charges and the indexes' backlog are below the limit. Other nodes add to the same
 // backlog, and might keep it full. So each prefix may always have a small part of the limit.
 // The writers that must wait take turns, with one request each.
+//
+// An estimate may be far too low, and a submitted write can't be held any more. So each prefix has
+// a window for its unapplied writes, which follows the backlog that they really leave.
 class IndexPace {
  public:
   // Whether the client may submit its request now. If not, it waits until take_next() returns it.
@@ -46,24 +45,29 @@ class IndexPace {
   struct Charge {
     std::uint64_t work = 0;
     std::uint64_t document_work = 0;          // the part of `work` that is for long documents
+    std::uint64_t window_work = 0;            // counts in the window until they are applied
     std::vector<std::uint64_t> ids;           // its entries in Lane::ids
     std::optional<std::uint64_t> last_write;  // see WriteProgress; set at the end of the turn
     std::optional<std::uint64_t> applied_at;  // the kv::Indexer::turn() when they were finished
   };
-  // The writes and the waiting writers of one kv::IndexDemand::Place.
+  // The writes and the waiting writers of one kv::IndexPlace.
   struct Lane {
     std::deque<Charge> charges;
     std::uint64_t work = 0;
     std::uint64_t document_work = 0;
-    std::set<std::uint64_t> ids;  // the long documents and new scripts in the charges
+    std::uint64_t window = 0;
+    std::uint64_t window_work = 0;   // of the charges that are not applied yet
+    std::uint64_t backlog_work = 0;  // of its indexes, at the last settle()
+    std::set<std::uint64_t> ids;     // the long documents in the charges
     std::deque<std::uint64_t> writers;
   };
   using Place = std::pair<std::optional<std::uint32_t>, std::optional<std::string>>;
 
-  Lane& lane_of(const kv::IndexDemand::Place& place);
+  Lane& lane_of(const kv::Indexer& indexer, const kv::IndexPlace& place);
   bool has_room(const kv::Indexer& indexer, const Lane& lane) const;
-  void settle(const kv::Indexer& indexer, const WriteProgress& progress, const Place& place,
-              Lane& lane);
+  void settle(const kv::Indexer& indexer, const WriteProgress& progress,
+              const kv::IndexPlace& place, Lane& lane);
+  static void adapt_window(Lane& lane, std::uint64_t applied_work, std::uint64_t limit);
 
   std::map<Place, Lane, std::less<>> lanes_;
   std::set<std::uint64_t> waiting_;      // the writers of all lanes

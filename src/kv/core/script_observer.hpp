@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 
 #include "kv/core/command.hpp"
@@ -12,9 +11,9 @@ class ScriptObserver {
  public:
   virtual ~ScriptObserver() = default;
 
-  // `args` are those of EVAL, EVALSHA or FCALL. `dirty_before` is the size that the database's
-  // DirtyKeys had when the script began.
-  virtual void note_script(std::uint32_t database, Args args, std::size_t dirty_before) = 0;
+  virtual void script_begins() = 0;
+  // `args` are those of EVAL, EVALSHA or FCALL. Is not called if the script does not exist.
+  virtual void script_ended(std::uint32_t database, Args args) = 0;
 };
 
 }  // namespace holdfast::kv

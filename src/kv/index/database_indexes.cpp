@@ -152,11 +152,9 @@ std::uint64_t DatabaseIndexes::pass_key(Keyspace& keyspace, std::string_view key
   std::uint64_t work = kKeyWork;
   for_each_prefix_of(key, by_prefix_, [&](const auto& covering) {
     if (keyspace.cold().keys > 0 && !warm(keyspace, key, work)) return false;
-    KeyVersion version = indexed_version(keyspace, key);
-    if (scan_turn == 0 && !version.source.empty())
-      version.work = work_of_bytes(version.source.weight());
+    const KeyVersion version = indexed_version(keyspace, key);
     const auto pass = [&](QueuedIndex& index) {
-      index.add(key, version);
+      index.add(key, version, scan_turn != 0);
       work += kKeyWork;
     };
     for (DerivedIndex* index : covering.second) {

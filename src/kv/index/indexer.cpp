@@ -148,22 +148,32 @@ void Indexer::recount() {
     for (const DerivedIndex& index : indexes.all() | std::views::values) {
       totals_.bytes += index.bytes();
       if (!index.is_built) ++totals_.incomplete;
-      index.for_each_copy(
-          [&](const QueuedIndex& copy) { totals_.backlog_work += copy.backlog_work(); });
+      index.for_each_copy([&](const QueuedIndex& copy) {
+        totals_.backlog_work += copy.backlog_work();
+        totals_.weight_max = std::max(totals_.weight_max, copy.weight_max());
+      });
     }
   }
 }
 
-void Indexer::note_script(std::uint32_t database, Args args, std::size_t dirty_before) {
-  const auto indexed = by_database_.find(database);
-  if (indexed == by_database_.end()) return;
-  const Keyspace& keys = keyspace(database);
+void Indexer::script_begins() {
+  dirty_before_script_.clear();
+  for (const std::uint32_t database : by_database_ | std::views::keys)
+    dirty_before_script_.push_back(keyspace(database).dirty_keys().size());
+}
+
+// A script may select another database, or copy keys there.
+void Indexer::script_ended(std::uint32_t database, Args args) {
+  if (by_database_.empty()) return;
   std::uint64_t work = 0;
-  for (std::size_t i = dirty_before; i < keys.dirty_keys().size(); ++i) {
-    const std::string_view key = keys.dirty_keys()[i];
-    indexed->second.for_each_covering(key, [&](std::string_view, const QueuedIndex& index) {
-      work += work_to_reread(index, keys, key);
-    });
+  for (const auto& [indexed, before] : std::views::zip(by_database_, dirty_before_script_)) {
+    const Keyspace& keys = keyspace(indexed.first);
+    for (std::size_t i = before; i < keys.dirty_keys().size(); ++i) {
+      const std::string_view key = keys.dirty_keys()[i];
+      indexed.second.for_each_covering(key, [&](std::string_view, const QueuedIndex& index) {
+        work += index.work_to_put(key, indexed_weight(keys, key));
+      });
+    }
   }
   script_costs_.note(ScriptCosts::id_of(database, args), work);
 }
@@ -235,20 +245,34 @@ bool Indexer::has_read(std::uint32_t database, const QueuedIndex& index, std::ui
   return is_current(database, index) || index.read_turn() >= turn;
 }
 
-bool Indexer::have_read(std::uint32_t database, std::optional<std::string_view> prefix,
-                        std::uint64_t turn) const {
-  const auto indexed = by_database_.find(database);
-  // A turn in the future is that of an Indexer which a snapshot has replaced.
-  if (indexed == by_database_.end() || turn > turn_) return true;
-  bool have_all = true;
-  const auto check = [&](const QueuedIndex& copy) { have_all &= has_read(database, copy, turn); };
-  if (prefix) {
-    indexed->second.for_each_covering(*prefix, [&](auto&&, const auto& copy) { check(copy); });
-  } else {
-    for (const DerivedIndex& index : indexed->second.all() | std::views::values)
-      index.for_each_copy(check);
+// Calls visit(database, copy) for each copy of the indexes at the place.
+void Indexer::for_each_at(const IndexPlace& place, const auto& visit) const {
+  for (const auto& [database, indexes] : by_database_) {
+    if (place.database.value_or(database) != database) continue;
+    const auto visit_copy = [&](const QueuedIndex& copy) { visit(database, copy); };
+    if (place.prefix) {
+      indexes.for_each_covering(*place.prefix, [&](auto&&, const auto& copy) { visit_copy(copy); });
+    } else {
+      for (const DerivedIndex& index : indexes.all() | std::views::values)
+        index.for_each_copy(visit_copy);
+    }
   }
+}
+
+bool Indexer::have_read(const IndexPlace& place, std::uint64_t turn) const {
+  // A turn in the future is that of an Indexer which a snapshot has replaced.
+  if (turn > turn_) return true;
+  bool have_all = true;
+  for_each_at(place, [&](std::uint32_t database, const QueuedIndex& copy) {
+    have_all &= has_read(database, copy, turn);
+  });
   return have_all;
+}
+
+std::uint64_t Indexer::backlog_work(const IndexPlace& place) const {
+  std::uint64_t work = 0;
+  for_each_at(place, [&](std::uint32_t, const QueuedIndex& copy) { work += copy.backlog_work(); });
+  return work;
 }
 
 // A lagging index is usable only if it has caught up both to `turn` and to the last change of the

@@ -30,6 +30,13 @@ struct IndexStatus {
   std::uint64_t backlog_ms = 0;  // how long the oldest of them has waited
 };
 
+// Selects the indexes of `database` that cover the keys with `prefix`. For either field, nullopt
+// stands for all.
+struct IndexPlace {
+  std::optional<std::uint32_t> database;
+  std::optional<std::string_view> prefix;
+};
+
 // Builds and updates this node's search indexes from the keys and the IndexDefinitions; see
 // docs/internals/search.md. It never changes the replicated state.
 class Indexer final : public ScriptObserver {
@@ -70,9 +77,7 @@ class Indexer final : public ScriptObserver {
   const DerivedIndex* find(std::uint32_t database, const IndexDefinitions::Defined& defined) const;
   // Whether the index has processed all key changes up to the logical time `turn` (see turn()).
   bool has_read(std::uint32_t database, const QueuedIndex& index, std::uint64_t turn) const;
-  // The same for all indexes that cover the keys with this prefix, or for all of the database.
-  bool have_read(std::uint32_t database, std::optional<std::string_view> prefix,
-                 std::uint64_t turn) const;
+  bool have_read(const IndexPlace& place, std::uint64_t turn) const;  // the same for all of them
   // An index may lag behind the keys. This returns the moment up to which the index is complete.
   // Returns nullopt if that moment is before `turn`, or if the index is halfway through a batch of
   // changes. REQUIRES: the index is built.
@@ -81,10 +86,16 @@ class Indexer final : public ScriptObserver {
 
   // The estimated nanoseconds for reading the changes that all indexes had left at the last step().
   std::uint64_t backlog_work() const { return totals_.backlog_work; }
+  std::uint64_t backlog_work(const IndexPlace& place) const;
   // Writers are slowed at this backlog. It is the work of 48 steps, or about a fifth of a second.
   std::uint64_t backlog_work_max() const { return 48 * step_work_; }
-  // Adds the indexing that the script has caused to script_costs().
-  void note_script(std::uint32_t database, Args args, std::size_t dirty_before) override;
+  // The number of documents that fill that backlog, if all are as large as the largest one so far.
+  std::uint64_t documents_in_backlog() const {
+    return backlog_work_max() / work_of_bytes(totals_.weight_max);
+  }
+  // These add the indexing that a script causes to script_costs().
+  void script_begins() override;
+  void script_ended(std::uint32_t database, Args args) override;
   const ScriptCosts& script_costs() const { return script_costs_; }
   const std::map<std::uint32_t, DatabaseIndexes>& by_database() const { return by_database_; }
 
@@ -99,11 +110,13 @@ class Indexer final : public ScriptObserver {
     std::uint64_t bytes = 0;
     std::size_t incomplete = 0;  // indexes being built, or dropped for lack of memory
     std::uint64_t backlog_work = 0;
+    std::uint64_t weight_max = 0;
   };
 
   const Keyspace& keyspace(std::uint32_t database) const;
   IndexedMoment present(std::uint32_t database) const;
   bool is_current(std::uint32_t database, const QueuedIndex& index) const;
+  void for_each_at(const IndexPlace& place, const auto& visit) const;
   bool needs_definitions() const;
   void let_indexes_read(std::uint64_t work_max);
   std::uint64_t read_changes(std::uint32_t database, QueuedIndex& index, std::uint64_t work_max);
@@ -124,8 +137,9 @@ class Indexer final : public ScriptObserver {
   CatchUp catch_up_ = CatchUp::kNone;
   Totals totals_;
   ScriptCosts script_costs_;
-  Instant now_;                            // of the last step()
-  std::uint64_t step_work_ = kWorkAtOnce;  // its `work_max`
+  std::vector<std::size_t> dirty_before_script_;  // the sizes of DirtyKeys, along by_database_
+  Instant now_;                                   // of the last step()
+  std::uint64_t step_work_ = kWorkAtOnce;         // its `work_max`
 };
 
 }  // namespace holdfast::kv

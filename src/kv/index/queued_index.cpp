@@ -6,10 +6,22 @@
 
 namespace holdfast::kv {
 
-void QueuedIndex::add(std::string_view key, KeyVersion version) {
-  KeyVersion& queued = gathered_[std::string(key)];
-  backlog_work_ = backlog_work_ - queued.work + version.work;
-  queued = std::move(version);
+void QueuedIndex::add(std::string_view key, KeyVersion version, bool is_scanned) {
+  const std::uint64_t weight = version.source.weight();
+  const std::uint64_t work = is_scanned ? 0 : work_to_put(key, weight);
+  weight_max_ = std::max(weight_max_, weight);
+  Queued& queued = gathered_[std::string(key)];
+  backlog_work_ = backlog_work_ - queued.work + work;
+  queued = {std::move(version), work};
+}
+
+// A deleted document is only marked. But a short one that replaces a long one must remove its
+// terms.
+std::uint64_t QueuedIndex::work_to_put(std::string_view key, std::uint64_t weight) const {
+  if (weight == 0) return 0;
+  const std::uint64_t adding = work_of_bytes(weight);
+  if (2 * adding > work_of_bytes(weight_max_)) return adding;
+  return std::max(adding, postings_.work_to_replace(key).value_or(0) / 2);
 }
 
 void QueuedIndex::note_time(Instant now) {
@@ -32,8 +44,8 @@ std::uint64_t QueuedIndex::read_batch(std::uint64_t work_max) {
   std::uint64_t work = postings_.is_busy() ? postings_.go_on(work_max) : 0;
   while (work < work_max && !postings_.is_busy() && !batch_.empty()) {
     const auto next = batch_.extract(batch_.begin());
-    KeyVersion& version = next.mapped();
-    backlog_work_ -= std::exchange(current_work_, version.work);
+    KeyVersion& version = next.mapped().version;
+    backlog_work_ -= std::exchange(current_work_, next.mapped().work);
     work +=
         postings_.put(next.key(), std::move(version.source), version.expires_ms, work_max - work);
   }

@@ -35,7 +35,6 @@ struct IndexedMoment {
 struct KeyVersion {
   search::Source source;  // empty unless the key is a hash or a JSON document
   std::uint64_t expires_ms = 0;
-  std::uint64_t work = 0;  // what it adds to the backlog; zero for a deletion, and during a scan
 };
 
 // A search index, and a queue of the key versions that are not indexed yet.
@@ -48,7 +47,11 @@ class QueuedIndex {
   explicit QueuedIndex(const search::Definition& definition) : postings_(definition) {}
 
   // Queues a key's version for the next batch, replacing any version queued for that batch before.
-  void add(std::string_view key, KeyVersion version);
+  // A version from the scan of a build does not count as backlog, because no search waits for it.
+  void add(std::string_view key, KeyVersion version, bool is_scanned);
+  // Estimates the work of replacing the key's document by one with this weight.
+  std::uint64_t work_to_put(std::string_view key, std::uint64_t weight) const;
+  std::uint64_t weight_max() const { return weight_max_; }  // of all versions so far
   bool has_changes() const { return is_in_batch() || !gathered_.empty(); }
   bool is_in_batch() const { return !batch_.empty() || postings_.is_busy(); }
   // REQUIRES: !is_in_batch(), and all changes up to `moment` were passed to add().
@@ -74,13 +77,18 @@ class QueuedIndex {
   bool destroy_part();  // frees a part of the index; returns false when nothing is left
 
  private:
-  using Versions = std::map<std::string, KeyVersion, std::less<>>;
+  struct Queued {
+    KeyVersion version;
+    std::uint64_t work = 0;  // its part of the backlog
+  };
+  using Versions = std::map<std::string, Queued, std::less<>>;
 
   search::Index postings_;
   Versions batch_;
   Versions gathered_;
   IndexedMoment moment_;
   std::uint64_t earlier_turn_ = 0;
+  std::uint64_t weight_max_ = 0;
   std::uint64_t backlog_work_ = 0;
   std::uint64_t current_work_ = 0;  // the part of it for the version that postings_ is reading
   std::optional<Instant> gathered_since_;

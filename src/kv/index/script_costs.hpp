@@ -26,20 +26,23 @@ class ScriptCosts {
     constexpr std::size_t kScriptsMax = 4096;
     if (by_id_.size() == kScriptsMax) by_id_.clear();
     const auto [known, is_new] = by_id_.try_emplace(id);
-    known->second = std::max(work, known->second / 8 * 7);
-    if (is_new) of_newest_ = work;
+    const auto follow = [work](std::uint64_t& estimate) {
+      estimate = std::max(work, estimate / 8 * 7);
+    };
+    follow(known->second);
+    if (is_new) follow(of_new_ones_);
   }
   std::optional<std::uint64_t> find(std::uint64_t id) const {
     const auto known = by_id_.find(id);
     return known == by_id_.end() ? std::nullopt : std::optional(known->second);
   }
-  // The work of the last script that ran for the first time. Some applications put their arguments
-  // into the source, so each of their scripts is new, and resembles the one before.
-  std::uint64_t of_newest() const { return of_newest_; }
+  // The same estimate for the first calls of all scripts. Some applications put their arguments
+  // into the source, so each of their scripts is new, and resembles the ones before.
+  std::uint64_t of_new_ones() const { return of_new_ones_; }
 
  private:
   std::map<std::uint64_t, std::uint64_t> by_id_;
-  std::uint64_t of_newest_ = 0;
+  std::uint64_t of_new_ones_ = 0;
 };
 
 }  // namespace holdfast::kv

@@ -4,7 +4,6 @@
 
 #include "base/checksum.hpp"
 #include "base/slot.hpp"
-#include "kv/index/indexer.hpp"
 #include "kv/machine/state_machine.hpp"
 #include "kv/request/transaction.hpp"
 #include "kv/shards/shard_state.hpp"
@@ -30,8 +29,9 @@ bool takes_whole_value(const Command& row) {
   return row.has(flag::kMovesValue) || row.names_database_from != nullptr;
 }
 
-// Whether the command may change a value that the index has split into terms. If it does not, the
-// index only compares the old and the new values of a hash, which is quick.
+// Whether the command may change the terms of a document. Any indexed field counts, because a
+// document with an invalid value has no terms. After other commands, the index only compares the
+// old and the new values of a hash, which is quick.
 bool may_change_terms(const Call& call, const search::Definition& index) {
   constexpr std::size_t kComparedWordsMax = 64;
   const Command& row = *call.row;
@@ -40,16 +40,14 @@ bool may_change_terms(const Call& call, const search::Definition& index) {
   if (index.on == search::KeyType::kJson || call.args.size() > kComparedWordsMax) return true;
   if (row.group != &group::kHash) return !keeps_fields;
   return std::ranges::any_of(index.fields, [&](const search::Field& field) {
-    const bool has_terms =
-        field.type == search::FieldType::kText || field.type == search::FieldType::kTag;
-    return has_terms && std::ranges::find(call.args, field.identifier) != call.args.end();
+    return std::ranges::contains(call.args, field.identifier);
   });
 }
 
 // Widens the demand's place so that it includes `more`.
-void add_place(IndexDemand& demand, const IndexDemand::Place& more) {
+void add_place(IndexDemand& demand, const IndexPlace& more) {
   if (!demand.place) demand.place = more;
-  if (demand.place->database != more.database) demand.place = IndexDemand::Place();
+  if (demand.place->database != more.database) demand.place = IndexPlace();
   if (demand.place->prefix != more.prefix) demand.place->prefix.reset();
 }
 
@@ -74,7 +72,7 @@ std::uint64_t add_keys(IndexDemand& demand, const StateMachine& machine, const C
     indexes.for_each_covering(key, [&](std::string_view prefix, const QueuedIndex& index) {
       if (++covering == 1) add_place(demand, {database, prefix});
       // If all documents are short, the charge for the command's bytes covers them.
-      if (index.postings().work_to_replace_max() < work_of_bytes(0)) return;
+      if (work_of_bytes(index.weight_max()) == work_of_bytes(0)) return;
       if (may_change_terms(call, index.postings().definition()))
         work += work_to_reread(index, machine.keyspace(database), key);
     });
@@ -93,16 +91,15 @@ std::uint64_t add_keys(IndexDemand& demand, const StateMachine& machine, const C
 }
 
 // `declared_work` is the part of the script's work that was already counted for its declared keys.
-void add_script(IndexDemand& demand, const ScriptCosts& costs, const Call& call,
+void add_script(IndexDemand& demand, const Indexer& indexer, const Call& call,
                 std::uint64_t declared_work) {
-  const std::uint64_t id = ScriptCosts::id_of(call.database, call.args);
-  const std::optional<std::uint64_t> known = costs.find(id);
-  if (known == 0) return;
-  if (!known) demand.new_scripts.push_back(id);
+  const ScriptCosts& costs = indexer.script_costs();
+  const auto known = costs.find(ScriptCosts::id_of(call.database, call.args));
+  if (known == 0 || indexer.by_database().empty()) return;
+  if (!known) ++demand.new_scripts;
   const std::uint64_t undeclared =
-      std::max(known.value_or(costs.of_newest()), declared_work) - declared_work;
-  if (!demand.place || !known || undeclared > work_of_bytes(0))
-    add_place(demand, {call.database, std::nullopt});
+      std::max(known.value_or(costs.of_new_ones()), declared_work) - declared_work;
+  if (!demand.place || !known || undeclared > work_of_bytes(0)) add_place(demand, {});
   demand.work += undeclared;
 }
 
@@ -131,12 +128,13 @@ void IndexDemand::add(const StateMachine& machine, const Call& call) {
   const bool is_script = row.has(flag::kRunsScript);
   if (is_script && machine.is_read(call)) return;
   const std::uint64_t work_before = work;
+  std::uint64_t rereading = 0;
   for (const auto& [database, indexes] : machine.indexer().by_database()) {
     // COPY and MOVE may write to another database.
     if (database != call.database && row.names_database_from == nullptr) continue;
-    const std::uint64_t rereading = add_keys(*this, machine, call, database, indexes);
-    if (is_script) add_script(*this, machine.indexer().script_costs(), call, rereading);
+    rereading += add_keys(*this, machine, call, database, indexes);
   }
+  if (is_script) add_script(*this, machine.indexer(), call, rereading);
   if (work == work_before) outside_bytes += new_bytes_of(machine, call);
 }
 

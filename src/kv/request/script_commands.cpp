@@ -126,9 +126,9 @@ Reply run_as_write(decltype(eval)& run, const Reading& reading, Execution* execu
   if (execution == nullptr || execution->script_observer == nullptr)
     return run(reading, execution, Access::kReadWrite, args);
   const std::uint32_t database = execution->database;
-  const std::size_t dirty = std::as_const(execution->databases)[database].dirty_keys().size();
+  execution->script_observer->script_begins();
   Reply reply = run(reading, execution, Access::kReadWrite, args);
-  if (reply != no_such_script()) execution->script_observer->note_script(database, args, dirty);
+  if (reply != no_such_script()) execution->script_observer->script_ended(database, args);
   return reply;
 }
 

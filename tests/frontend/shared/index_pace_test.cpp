@@ -3,6 +3,7 @@
 #include <deque>
 #include <functional>
 
+#include "frontend/core/log_work.hpp"
 #include "kv/index/indexer.hpp"
 #include "kv/machine.hpp"
 #include "kv/request/transaction.hpp"
@@ -22,17 +23,19 @@ class IndexPaceTest : public testing::Test {
     machine.raise_rules();
     machine.run({"FT.CREATE", "chats", "ON", "JSON", "PREFIX", "1", "chat:", "SCHEMA", "$[*]", "AS",
                  "text", "TEXT"});
-    machine.run({"FT.CREATE", "pages", "PREFIX", "1", "page:", "SCHEMA", "text", "TEXT"});
+    machine.run({"FT.CREATE", "pages", "PREFIX", "1", "page:", "SCHEMA", "text", "TEXT", "price",
+                 "NUMERIC"});
     for (int i = 0; i < 300; ++i) text += "w" + std::to_string(i) + " ";
     text += text;
     for (std::size_t n = 0; n < kChats; ++n) {
       machine.run({"JSON.SET", chat(n), "$", "[\"" + text + "\"]"});
-      machine.run({"HSET", "page:" + std::to_string(n), "text", text});
+      machine.run({"HSET", page(n), "text", text});
     }
     while (indexer().has_work()) indexer().step(kStepWork);
   }
 
   static std::string chat(std::size_t n) { return "chat:" + std::to_string(n); }
+  static std::string page(std::size_t n) { return "page:" + std::to_string(n); }
   static kv::Words append(std::size_t n) { return {"JSON.ARRAPPEND", chat(n), "$", "\"thanks\""}; }
   kv::Indexer& indexer() { return machine.state().indexer(); }
 
@@ -42,9 +45,11 @@ class IndexPaceTest : public testing::Test {
   void submit(std::uint64_t client) {
     for (auto& pipeline = pipelines[client]; !pipeline.empty(); pipeline.pop_front()) {
       const auto words = kv::views(pipeline.front());
+      const kv::Call call = kv::parse_logged_call(words);
       kv::IndexDemand demand;
-      demand.add(machine.state(), kv::parse_logged_call(words));
-      if (!pace.admits(indexer(), client, demand)) return;
+      demand.add(machine.state(), call);
+      if (log_work[client].is_full() || !pace.admits(indexer(), client, demand)) return;
+      log_work[client].add(machine.state(), call);
       pace.charge(indexer(), demand);
       submitted.push_back(pipeline.front());
     }
@@ -58,6 +63,7 @@ class IndexPaceTest : public testing::Test {
       for (const kv::Reply& reply : machine.run_all(std::exchange(submitted, {})))
         ASSERT_FALSE(reply.is_error());
     }
+    for (auto& [client, work] : log_work) work.clear();
     indexer().step(kStepWork);
     pace.settle(indexer(), {.submitted = applied, .finished = applied});
     while (const auto client = pace.take_next(indexer())) submit(*client);
@@ -78,6 +84,7 @@ class IndexPaceTest : public testing::Test {
   IndexPace pace;
   std::string text;
   std::map<std::uint64_t, std::deque<kv::Words>> pipelines;
+  std::map<std::uint64_t, LogWork> log_work;
   std::vector<kv::Words> submitted;
   std::uint64_t applied = 0;
 };
@@ -123,6 +130,59 @@ TEST_F(IndexPaceTest, ScriptWithUndeclaredKeys_KeepsTheBacklogShort) {
             chat(n)};
   });
   EXPECT_LE(longest_backlog(), kBacklogMax);
+}
+
+TEST_F(IndexPaceTest, ScriptsWithTheKeyInTheirSource_KeepTheBacklogShort) {
+  const auto script = [](std::size_t n) -> kv::Words {
+    return {"EVAL",
+            "return redis.call('JSON.ARRAPPEND', '" + chat(n % kChats) + "', '$', '" +
+                std::to_string(n) + "')",
+            "0"};
+  };
+  send(1, script);
+  EXPECT_LE(longest_backlog(), kBacklogMax);
+  for (std::size_t n = 0; n < kChats; ++n) pipelines[n].push_back(script(kChats + n));
+  EXPECT_LE(longest_backlog(), kBacklogMax);
+}
+
+TEST_F(IndexPaceTest, ScriptAfterADryRun_KeepsTheBacklogShort) {
+  const std::string source = R"(
+    redis.call('SELECT', 0)
+    if ARGV[2] == 'real' then redis.call('JSON.ARRAPPEND', ARGV[1], '$', '"thanks"') end)";
+  for (const std::string database : {"0", "1"}) {
+    for (const std::string run : {"dry", "real"}) {
+      send(1, [&](std::size_t n) -> kv::Words {
+        return {"|db", database, "EVAL", source, "0", chat(n), run};
+      });
+      EXPECT_LE(longest_backlog(), kBacklogMax) << database;
+    }
+  }
+}
+
+TEST_F(IndexPaceTest, DocumentsFailAndAreRepaired_KeepTheBacklogShort) {
+  for (const kv::Words& edit : std::vector<kv::Words>{{"HSET", "", "price", "n/a"},
+                                                      {"HSET", "", "price", "5"},
+                                                      {"HSET", "", "price", "n/a"},
+                                                      {"HDEL", "", "price"}}) {
+    send(1, [&](std::size_t n) {
+      kv::Words words = edit;
+      words[1] = page(n);
+      return words;
+    });
+    EXPECT_LE(longest_backlog(), kBacklogMax) << edit.back();
+  }
+}
+
+// The arguments are short, and the document is short until the write is applied.
+TEST_F(IndexPaceTest, WritesThatTheEstimateMisses_ArePaidForByTheNextOnes) {
+  std::string empty_texts = R"(["")";
+  for (int i = 1; i < 25; ++i) empty_texts += R"(,"")";
+  for (std::size_t n = 0; n < kChats; ++n)
+    machine.run({"JSON.SET", chat(n), "$", empty_texts + "]"});
+  longest_backlog();
+  const std::string words = '"' + text.substr(0, 100) + '"';
+  send(1, [&](std::size_t n) -> kv::Words { return {"JSON.SET", chat(n), "$[*]", words}; });
+  EXPECT_LE(longest_backlog(), 2 * kBacklogMax);
 }
 
 TEST_F(IndexPaceTest, RenamesOfDocumentsFromTheSamePipeline_KeepTheBacklogShort) {
