@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "health/lost_writes.hpp"
+#include "health/memory.hpp"
+#include "health/refusals.hpp"
 #include "health/rooms.hpp"
 #include "health/service_checks.hpp"
 #include "health/store_checks.hpp"
@@ -25,9 +27,6 @@ constexpr std::uint64_t kSlowSyncUs = 50'000;
 constexpr std::uint64_t kHangingSyncMs = 5000;
 constexpr std::int64_t kWrongClockMs = 5000;
 constexpr std::int64_t kCertificateWarningSeconds = 28 * 86'400;
-// A node's links are checked only after this uptime. Before that, the other members may not have
-// reported yet that they hear the node.
-constexpr std::uint64_t kSettledSeconds = 5;
 
 bool has_room(const Member& member) {
   return member.is_up && !(member.facts && member.facts->disk.is_full);
@@ -80,7 +79,7 @@ class Examination {
       if (facts->disk.read_refusal.empty()) lease(member.id, facts->raft);
       links(member.id, facts->raft);
       disk(member.id, *facts);
-      memory(member.id, *facts);
+      check_memory(view_, member.id, *facts, problems_);
       clients(member.id, facts->load);
       clock(member.id, facts->clock_ahead_ms);
       cluster_time(member.id, facts->cluster_time_ahead_ms);
@@ -125,13 +124,6 @@ class Examination {
                           failure.first.value(), failure.second);
     }
     return text;
-  }
-
-  // Returns the advice ", or delete keys". Returns "" if clients can't do that now, because there
-  // is no majority, the disks refuse it, or an import is running.
-  std::string or_delete_keys(const Facts& facts) const {
-    if (facts.disk.refuses_deletes) return "";
-    return has_majority(view_) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
   }
 
   void add_unstored_votes() {
@@ -262,8 +254,7 @@ class Examination {
 
   void links(NodeId id, const RaftFacts& raft) {
     const auto is_in_majority = [](const Facts* facts) {
-      return facts != nullptr && facts->raft.has_majority &&
-             facts->uptime_seconds >= kSettledSeconds;
+      return facts != nullptr && facts->raft.has_majority && facts->is_settled();
     };
     if (!is_in_majority(view_.find(id)->current())) return;
     for (const NodeId other : raft.unheard) {
@@ -292,7 +283,7 @@ class Examination {
       add("disk_full", kCritical, id,
           fmt::format("The disk of node {} is full. The node refuses writes with MISCONF.",
                       id.value()),
-          "Free space, enlarge the disk" + or_delete_keys(facts) +
+          "Free space, enlarge the disk" + or_delete_keys(view_, facts) +
               ". The node continues without a restart." + set_aside_advice(space));
     } else if (space.size_bytes != 0 && is_low) {
       add("disk_low", kWarning, id,
@@ -309,45 +300,6 @@ class Examination {
                         : "a sync takes " + time_text(space.sync_us / 1000)),
         "Look for other programs that use the disk, and for a limit of the volume. Each write "
         "waits for the disks of a majority.");
-  }
-
-  static std::string_view how_to_raise_limit(const MemoryFacts& memory) {
-    if (memory.has_default_limit())
-      return "The default limit evicts nothing. Add memory, or set memory-limit or maxmemory,";
-    return memory.limit_bytes > memory.max_bytes ? "Raise memory-limit, and maxmemory if it is set,"
-                                                 : "Raise maxmemory";
-  }
-
-  // With data tiering, it is normal that values in use fill the memory. So only the data that can't
-  // be cold counts. If cooling fails, the disk is the cause, and check_tiering() reports that.
-  void memory(NodeId id, const Facts& facts) {
-    const MemoryFacts& used = facts.memory;
-    const TieringFacts& tiering = facts.tiering;
-    const std::uint64_t lasting = tiering.is_on ? tiering.pinned_bytes : used.lasting_bytes();
-    const std::uint64_t limit = tiering.is_on ? tiering.pinned_bytes_max : used.max_bytes;
-    if (is_near(lasting, limit) && tiering.cooling_failure.empty()) {
-      const bool is_full = lasting >= limit;
-      const std::string usage =
-          tiering.is_on
-              ? fmt::format(
-                    "Node {} uses {} of memory for keys and for values that can't be cold, "
-                    "and has room for {}.",
-                    id.value(), size_text(lasting), size_text(limit))
-              : fmt::format("Node {} uses {} of memory, and its maxmemory is {}.", id.value(),
-                            size_text(used.used_bytes), size_text(limit));
-      add("memory", is_full ? kCritical : kWarning, id,
-          usage + (is_full ? " It refuses writes with OOM." : " It will soon refuse writes."),
-          fmt::format("{} on all nodes{}.{}", how_to_raise_limit(used), or_delete_keys(facts),
-                      tiering_advice(facts)));
-    }
-    if (is_near(used.resident_bytes, used.machine_bytes)) {
-      add("memory", kWarning, id,
-          fmt::format("Node {} takes {} of the {} of memory that its machine or container has.",
-                      id.value(), size_text(used.resident_bytes), size_text(used.machine_bytes)),
-          "Delete keys or add memory, before the kernel kills the node. Set memory-limit to "
-          "auto, so that the node refuses writes in time." +
-              tiering_advice(facts));
-    }
   }
 
   void clients(NodeId id, const LoadFacts& load) {
@@ -484,6 +436,11 @@ std::vector<Problem> drift_in(const View& view, bool is_problem) {
   return found;
 }
 
+std::string or_delete_keys(const View& view, const Facts& facts) {
+  if (facts.disk.refuses_deletes) return "";
+  return has_majority(view) && facts.obstacles.import_source.empty() ? ", or delete keys" : "";
+}
+
 bool has_majority(const View& view) {
   return std::ranges::any_of(view.reporting(),
                              [](const Member& member) { return member.facts->raft.has_majority; });
@@ -527,6 +484,7 @@ std::string survival(const View& view) {
   }
   if (beyond_majority(view, has_room) < 0 && beyond_majority(view, &Member::is_up) >= 0)
     return shortage_text(view);
+  if (const std::string refusal = refusals_in(view); !refusal.empty()) return as_sentence(refusal);
   if (voters.all == 1) return "The cluster has a single voter, and can't survive its loss.";
   const int spare = spare_voters(view);
   const bool is_whole = spare == static_cast<int>(voters.all - 1) / 2 && voters.down.empty();

@@ -52,6 +52,10 @@ std::vector<Problem> examine_cluster(const View& view);
 // differences that may be intended. A difference that several members report is listed once.
 std::vector<Problem> drift_in(const View& view, bool is_problem);
 
+// Returns the advice ", or delete keys". Returns "" if the clients of this member can't do that
+// now, because there is no majority, the disks refuse it, or an import is running.
+std::string or_delete_keys(const View& view, const Facts& facts);
+
 // Whether at least one running member reports that it is in contact with a leader and a majority.
 bool has_majority(const View& view);
 // Returns the number of voters that meet the condition, minus the quorum size. In a joint
@@ -60,7 +64,7 @@ int beyond_majority(const View& view, const std::function<bool(const Member&)>& 
 // How many more voters may fail without an outage. A voter that is behind or has a full disk counts
 // as failed.
 int spare_voters(const View& view);
-// Says in one sentence what the cluster can still survive.
+// Says in one sentence which requests the cluster refuses, or else what it can still survive.
 std::string survival(const View& view);
 
 }  // namespace holdfast::health

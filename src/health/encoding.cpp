@@ -142,14 +142,16 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
 }
 
 std::string encode(const ShardHealth& shard) {
-  return bytes_of(shard, shard.tiering_obstacle);
+  return bytes_of(shard, shard.tiering_obstacle, shard.refusal, shard.page_url);
 }
 
 std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
   Reader in(bytes);
   ShardHealth shard;
   FieldReader{in}.read(shard);
-  if (!in.at_end()) FieldReader{in}.read(shard.tiering_obstacle);
+  for (std::string* text : {&shard.tiering_obstacle, &shard.refusal, &shard.page_url}) {
+    if (!in.at_end()) FieldReader{in}.read(*text);
+  }
   return in.ok() ? std::optional(std::move(shard)) : std::nullopt;
 }
 

@@ -52,6 +52,18 @@ void Facts::set_figures(NamedNumbers numbers) {
   figures = std::move(numbers);
 }
 
+DataRoom Facts::room_in_memory() const {
+  if (tiering.is_on) return {tiering.pinned_bytes, tiering.pinned_bytes_max};
+  const std::uint64_t not_counted = memory.evictable_bytes + memory.buffer_bytes;
+  return {memory.used_bytes - std::min(memory.used_bytes, not_counted), memory.max_bytes};
+}
+
+DataRoom Facts::room_on_disk() const {
+  if (!tiering.is_on) return {};
+  return {tiering.data_bytes - std::min(tiering.data_bytes, memory.evictable_bytes),
+          tiering.data_bytes_max};
+}
+
 const Member* View::find(NodeId id) const {
   const auto member = std::ranges::find(members, id, &Member::id);
   return member == members.end() ? nullptr : &*member;

@@ -68,6 +68,21 @@ struct DiskFacts {
   std::uint64_t set_aside_bytes = 0;
 };
 
+// Whether a limit for the data makes a node refuse writes with OOM; see ShortageMeter.
+struct Shortage {
+  bool has_refused = false;  // a write has recently been refused
+  bool is_full = false;      // so little room is left that further writes will be refused
+};
+
+// The data that no eviction can remove, beside the limit at which writes get OOM.
+struct DataRoom {
+  std::uint64_t used_bytes = 0;
+  std::uint64_t limit_bytes = 0;  // zero if there is no limit
+
+  std::uint64_t left_bytes() const { return limit_bytes - std::min(limit_bytes, used_bytes); }
+  bool is_used_up() const { return limit_bytes != 0 && used_bytes >= limit_bytes; }
+};
+
 // A limit of zero means that there is none, or that it is not known.
 struct MemoryFacts {
   std::uint64_t used_bytes = 0;
@@ -81,13 +96,11 @@ struct MemoryFacts {
   std::uint64_t buffer_bytes = 0;
   std::uint64_t machine_id = 0;   // equal for nodes that compete for the same memory
   std::uint64_t limit_bytes = 0;  // --memory-limit, or else --maxmemory; zero if neither is set
+  std::uint64_t default_limit_bytes = 0;  // the default of memory-limit, if neither is set
+  Shortage shortage = {};
 
   // Whether `max_bytes` follows from the default of memory-limit, which never causes eviction.
   bool has_default_limit() const { return max_bytes != 0 && limit_bytes == 0; }
-  // The part of `used_bytes` that counts against maxmemory, and that no eviction can free.
-  std::uint64_t lasting_bytes() const {
-    return used_bytes - std::min(used_bytes, evictable_bytes + buffer_bytes);
-  }
   double fragmentation() const {
     return used_bytes == 0 ? 0
                            : static_cast<double>(resident_bytes) / static_cast<double>(used_bytes);
@@ -140,6 +153,8 @@ struct TieringFacts {
   std::uint64_t halted_at = 0;
   std::string cooling_failure = {};
   bool is_stalled = false;
+  bool is_exhausted = false;  // see replica::MemberPressures
+  Shortage shortage = {};     // of `data_bytes_max`
 };
 
 // These are sums over all declared caches.
@@ -244,6 +259,7 @@ struct PortFacts {
   std::string sentinel = {};
   std::string replica = {};
   std::string shard = {};
+  std::string page = {};  // the URL of the status page
 };
 
 // A shard of the node's store, as the node sees it.
@@ -350,6 +366,12 @@ struct Facts {
   void set_figures(NamedNumbers numbers);
   // The size of the data, including the cold values, which a snapshot does not contain.
   std::uint64_t whole_data_bytes() const { return load.data_bytes + tiering.cold_bytes; }
+  // With data tiering, the room in memory concerns only the data that can't be cold. Without
+  // tiering, the room on disk has no limit.
+  DataRoom room_in_memory() const;
+  DataRoom room_on_disk() const;
+  // Whether the node has run for long enough to have connected to the other members.
+  bool is_settled() const { return uptime_seconds >= 5; }
 };
 
 template <class Any, class T>
@@ -519,6 +541,13 @@ void for_each_field(Is<Facts> auto& facts, const auto& visit) {
   visit("cold_halted_at", facts.tiering.halted_at);
   visit("cooling_failure", facts.tiering.cooling_failure);
   visit("cooling_stalled", facts.tiering.is_stalled);
+  visit("cooling_exhausted", facts.tiering.is_exhausted);
+  visit("memory_refused", facts.memory.shortage.has_refused);
+  visit("memory_full", facts.memory.shortage.is_full);
+  visit("disk_room_refused", facts.tiering.shortage.has_refused);
+  visit("disk_room_full", facts.tiering.shortage.is_full);
+  visit("memory_default_limit_bytes", facts.memory.default_limit_bytes);
+  visit("page_url", facts.ports.page);
 }
 
 struct Member {

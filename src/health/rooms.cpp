@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "health/checks.hpp"
+#include "health/refusals.hpp"
 #include "health/text.hpp"
 
 namespace holdfast::health {
@@ -39,10 +40,17 @@ std::string disk_room_text(const Facts& facts, std::uint64_t bytes) {
 
 std::optional<Problem> limit_problem(const View& view, const Facts& facts) {
   const TieringFacts& tiering = facts.tiering;
-  const std::uint64_t lasting =
-      tiering.data_bytes - std::min(tiering.data_bytes, facts.memory.evictable_bytes);
-  if (!is_near(lasting, tiering.data_bytes_max)) return std::nullopt;
-  const bool is_full = lasting >= tiering.data_bytes_max;
+  bool is_full = false;
+  bool has_refused = false;
+  for (const Member& member : view.reporting()) {
+    is_full |= is_disk_room_full(*member.facts);
+    has_refused |= member.facts->tiering.shortage.has_refused;
+  }
+  const DataRoom room = facts.room_on_disk();
+  if (!is_full && !has_refused && !is_near(room.used_bytes, room.limit_bytes)) return std::nullopt;
+  const char* effect = "Writes will soon get OOM.";
+  if (has_refused) effect = "A write has just got OOM, because it did not fit.";
+  if (is_full) effect = "Writes get OOM.";
   const NodeId node = tiering.limiting_node;
   std::string cause = node ? fmt::format(", because node {} has the smallest disk", node.value())
                            : " on the smallest disk";
@@ -55,12 +63,11 @@ std::optional<Problem> limit_problem(const View& view, const Facts& facts) {
                         node.value());
     advice = "Delete those files, enlarge the disk, or delete keys." + set_aside_advice(disk);
   }
-  return Problem{"disk_room", is_full ? Problem::Severity::kCritical : Problem::Severity::kWarning,
-                 node,
-                 fmt::format("The data takes {}, and may take {}{}. {}",
-                             size_text(tiering.data_bytes), size_text(tiering.data_bytes_max),
-                             cause, is_full ? "Writes get OOM." : "Writes will soon get OOM."),
-                 std::move(advice)};
+  return Problem{
+      "disk_room", is_full ? Problem::Severity::kCritical : Problem::Severity::kWarning, node,
+      fmt::format("The data takes {}, and may take {}{}. {}", size_text(tiering.data_bytes),
+                  size_text(tiering.data_bytes_max), cause, effect),
+      std::move(advice)};
 }
 
 // A member with about as much room as the limit allows needs no warning of its own, because the

@@ -62,8 +62,10 @@ struct ShardHealth {
   // These two are totals over all databases.
   std::uint64_t keys = 0;
   std::uint64_t data_bytes = 0;
-  // The shard's own obstacle_to_tiering(). A node of 0.7.0 does not send this field.
-  std::string tiering_obstacle = {};
+  // A node of 0.7.0 does not send the remaining fields.
+  std::string tiering_obstacle = {};  // the shard's own obstacle_to_tiering()
+  std::string refusal = {};           // the shard's own refusals_in()
+  std::string page_url = {};          // the status page of one of its running nodes
 };
 
 std::string encode(const ShardHealth& shard);

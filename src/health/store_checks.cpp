@@ -13,7 +13,6 @@ namespace holdfast::health {
 
 namespace {
 
-constexpr std::uint64_t kSecondsToConnect = 5;
 constexpr std::uint64_t kUnevenBytesMin = 1 << 30;
 
 Problem not_added(std::uint64_t shard, Problem::Severity severity) {
@@ -200,7 +199,7 @@ std::vector<Problem> examine_store(const View& view) {
   for (const ShardFacts& shard : own->shards) {
     if (shard.nodes == 0) {
       found.push_back(not_added(shard.shard, Problem::Severity::kCritical));
-    } else if (shard.shard != own->shard && own->uptime_seconds >= kSecondsToConnect) {
+    } else if (shard.shard != own->shard && own->is_settled()) {
       examine_shard(shard, found);
     }
     examine_lost_slots(shard, found);

@@ -68,6 +68,11 @@ std::string shards_text(const std::vector<std::uint64_t>& shards) {
   return text;
 }
 
+std::string as_sentence(std::string clause) {
+  if (clause[0] >= 'a' && clause[0] <= 'z') clause[0] = static_cast<char>(clause[0] - 'a' + 'A');
+  return clause + ".";
+}
+
 std::string for_the_shell(const std::string& word) {
   const auto is_plain = [](unsigned char c) {
     return std::isalnum(c) != 0 || std::string_view("/._-+:@").contains(static_cast<char>(c));

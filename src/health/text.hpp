@@ -18,6 +18,8 @@ std::string time_text(std::uint64_t ms);     // for example "3 hours"
 std::string nodes_text(const std::vector<NodeId>& nodes);
 // Returns "shard 1", "shards 1 and 2" or "shards 1 to 9 and 12". REQUIRES: the numbers ascend.
 std::string shards_text(const std::vector<std::uint64_t>& shards);
+// Gives a clause a capital letter and a full stop. REQUIRES: it begins with an ASCII character.
+std::string as_sentence(std::string clause);
 // Shell-quotes `word` if necessary, for use in a command that is suggested to the operator.
 std::string for_the_shell(const std::string& word);
 

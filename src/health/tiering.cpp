@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "health/refusals.hpp"
 #include "health/rooms.hpp"
 #include "health/text.hpp"
 
@@ -81,8 +82,7 @@ void check_damage(NodeId node, const TieringFacts& tiering, bool is_alone,
 void check_cooling(NodeId node, const Facts& facts, std::vector<Problem>& found) {
   const TieringFacts& tiering = facts.tiering;
   if (tiering.cooling_failure.empty()) return;
-  const bool is_full =
-      tiering.pinned_bytes_max != 0 && tiering.pinned_bytes >= tiering.pinned_bytes_max;
+  const bool is_full = is_memory_full(facts);
   const char* effect = "Its clients' writes get OOM when its memory is full.";
   if (is_full) effect = "Its memory is full, so its clients' writes get OOM.";
   if (tiering.is_stalled) effect = "Its memory is full, so it applies no log entries.";
@@ -111,8 +111,7 @@ void check_large_collections(const View& view, std::vector<Problem>& found) {
   }
   if (smallest == nullptr) return;
   const TieringFacts& tiering = smallest->facts->tiering;
-  const std::uint64_t left =
-      tiering.pinned_bytes_max - std::min(tiering.pinned_bytes, tiering.pinned_bytes_max);
+  const std::uint64_t left = smallest->facts->room_in_memory().left_bytes();
   found.push_back(Problem::warning(
       "large_collections",
       fmt::format("Collections that take {} are close to 1 MiB each, above which they can't be "

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "health/refusals.hpp"
 #include "health/rooms.hpp"
 #include "health/shard_comparison.hpp"
 #include "health/store_checks.hpp"
@@ -44,12 +45,15 @@ void sum_up(const std::vector<ShardFacts>& rows, Verdict& verdict) {
   }
   verdict.serves = unserved == 0 && verdict.shards.front().serves;
   const std::size_t all = verdict.shards.size();
+  const std::string refusals = refusals_of_shards(verdict.shards);
   if (!down.empty()) {
     verdict.summary = fmt::format("{} of {} shards serve: {} {} down, and {} slots can't be used.",
                                   all - down.size(), all, shards_text(down),
                                   down.size() == 1 ? "is" : "are", unserved);
   } else if (unserved > 0) {
     verdict.summary = fmt::format("All {} shards are up, but {} slots are lost.", all, unserved);
+  } else if (!refusals.empty()) {
+    verdict.summary = refusals;
   } else if (!weak.empty()) {
     verdict.summary =
         fmt::format("All {} shards serve, but {} can't lose a node.", all, shards_text(weak));
@@ -82,7 +86,8 @@ ShardHealth judge_cluster(const View& view) {
                     .serves = serves(view),
                     .spare_voters = spare_voters(view),
                     .summary = survival(view),
-                    .problems = examine_cluster(view)};
+                    .problems = examine_cluster(view),
+                    .refusal = refusals_in(view)};
   take_common_settings(view, shard);
   for (const Member& member : view.members) {
     if (member.id == view.observer) {
@@ -92,6 +97,7 @@ ShardHealth judge_cluster(const View& view) {
     ShardHealth::Node node{.id = member.id, .address = member.address, .is_up = member.is_up};
     if (const Facts* facts = member.current()) {
       shard.shard = std::max(shard.shard, facts->shard);
+      if (shard.page_url.empty()) shard.page_url = facts->ports.page;
       node.shard_address = facts->ports.shard;
       node.machine_id = facts->memory.machine_id;
       node.machine_bytes = facts->memory.machine_bytes;

@@ -200,7 +200,8 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
                                  .machine_bytes = host.memory_bytes,
                                  .machine_id = host.machine_id,
                                  .limit_bytes = std::max(node_.options.memory_limit,
-                                                         node_.options.chosen_maxmemory())},
+                                                         node_.options.chosen_maxmemory()),
+                                 .default_limit_bytes = node_.options.default_memory_limit},
                       .load = load_,
                       .security = security_facts(host),
                       .drift = find_drift(node_),
@@ -225,15 +226,16 @@ health::Facts HealthCollector::own_facts(const replica::Status& status, const he
   facts.disk.write_refusal = node_.replica.disks().write_refusal(false);
   facts.disk.refuses_deletes = !node_.replica.disks().can_commit();
   for (const replica::CacheStatus& cache : status.caches) {
-    facts.caches.bytes += cache.bytes;
-    facts.caches.budget_bytes += cache.rule.budget_bytes;
-    if (!cache.rule.is_whole_store()) continue;
-    facts.caches.budget_bytes = std::max(facts.caches.budget_bytes, cache.budget_bytes);
-    if (facts.memory.has_default_limit()) continue;
-    facts.memory.evictable_bytes = cache.bytes;
-    facts.memory.buffer_bytes =
-        facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
+    if (!cache.rule.is_whole_store()) {
+      facts.caches.bytes += cache.bytes;
+      facts.caches.budget_bytes += cache.rule.budget_bytes;
+    } else if (!facts.memory.has_default_limit()) {
+      facts.memory.evictable_bytes = cache.bytes;
+      facts.memory.buffer_bytes =
+          facts.memory.used_bytes - std::min(facts.memory.used_bytes, status.data_memory);
+    }
   }
+  refusals_.add_to(facts);
   facts.indexes = sum_of_indexes(node_.replica.machine().indexer().status());
   if (facts.raft.is_caught_up) node_.replica.machine_for_upkeep().indexer().note_caught_up();
   // A follower's indexes can also fall behind because it is slower than the nodes of the writers.
@@ -378,7 +380,18 @@ health::PortFacts HealthCollector::port_facts() const {
   const frontend::NodeState own = services_.cluster.state_of(node_.options.id);
   return {.sentinel = own.sentinel_address ? own.sentinel_address->to_string() : "",
           .replica = own.replica_address ? own.replica_address->to_string() : "",
-          .shard = own.shard_address ? own.shard_address->to_string() : ""};
+          .shard = own.shard_address ? own.shard_address->to_string() : "",
+          .page = page_url()};
+}
+
+// The port is not known here if the kernel has chosen it.
+std::string HealthCollector::page_url() const {
+  const Options& options = node_.options;
+  const auto main = node_.client_address(options.id);
+  if (!options.http_listen || options.http_listen->port == 0 || !main) return {};
+  return fmt::format(
+      "{}://{}/", options.tls.certificate.empty() ? "http" : "https",
+      advertised_port(options, std::nullopt, *options.http_listen, *main).to_string());
 }
 
 // Returns how far this node's wall clock is ahead of the median of the members' clocks. An even

@@ -5,6 +5,7 @@
 #include "node/lease_watch.hpp"
 #include "node/lifecycle/shutdown.hpp"
 #include "node/memory_watch.hpp"
+#include "node/refusal_watch.hpp"
 #include "node/sample.hpp"
 #include "node/script_watch.hpp"
 #include "node/tiering_watch.hpp"
@@ -26,6 +27,7 @@ class HealthCollector {
   void add_info(std::vector<std::pair<std::string, std::string>>& lines) const;
   Sample sample(const Clients& clients);
   BackupWatch& backups() { return backups_; }
+  RefusalWatch& refusals() { return refusals_; }
   ScriptWatch& scripts() { return scripts_; }
 
  private:
@@ -36,6 +38,7 @@ class HealthCollector {
   health::ObstacleFacts obstacle_facts(Instant now);
   health::Settings shared_settings() const;
   health::PortFacts port_facts() const;
+  std::string page_url() const;
   void add_shard_facts(health::Facts& facts) const;
   std::int64_t clock_ahead_ms(Instant now) const;
   health::View view_with(health::Facts own) const;
@@ -50,6 +53,7 @@ class HealthCollector {
   ScriptWatch scripts_{node_};
   LeaseWatch lease_{node_};
   MemoryWatch memory_{node_};
+  RefusalWatch refusals_{node_};
   TieringWatch tiering_{node_};
   // The last seen ImportState::stepped_ms, and the local time since which the import counts as
   // idle.

@@ -7,15 +7,13 @@
 namespace holdfast::node {
 
 void MemoryWatch::update(const health::Facts& facts) {
-  const health::TieringFacts& tiering = facts.tiering;
-  const std::uint64_t used = tiering.is_on ? tiering.pinned_bytes : facts.memory.used_bytes;
-  const std::uint64_t room = tiering.is_on ? tiering.pinned_bytes_max : facts.memory.max_bytes;
+  const auto [used, room] = facts.room_in_memory();
   if (!facts.memory.has_default_limit() || !health::is_near(used, room)) {
     is_reported_ = false;
     return;
   }
   // More memory is no remedy for a disk that takes no values.
-  if (!tiering.cooling_failure.empty()) return;
+  if (!facts.tiering.cooling_failure.empty()) return;
   // The size of the data is not known before the node has applied its log.
   if (is_reported_ || !facts.raft.is_caught_up) return;
   is_reported_ = true;

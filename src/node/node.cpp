@@ -302,6 +302,7 @@ void Node::distribute(replica::Output output) {
   pops_.flush();
   if (!output.messages.empty()) node_.environment.send(std::move(output.messages));
   node_.own_writes.completed(output.completions);
+  health_.refusals().note_replies(output.completions);
   shards_.take_output(output);
   begin_work();  // to encode a long reply takes as long as to make it
   delivery_.tell_clients(output);

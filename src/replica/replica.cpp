@@ -361,6 +361,14 @@ const Backlog& Replica::backlog() const {
   return state_->backlog;
 }
 
+const DataLimit& Replica::data_limit() const {
+  return state_->evictor.limit();
+}
+
+const MemberPressures& Replica::pressures() const {
+  return state_->pressures;
+}
+
 const DiskSpace& Replica::disks() const {
   return state_->disk;
 }

@@ -21,7 +21,9 @@
 
 namespace holdfast::replica {
 
+class DataLimit;
 class LocalReads;
+class MemberPressures;
 
 inline constexpr Duration kWorkPatienceMin = std::chrono::minutes(1);
 // No request takes this long to execute, even on a busy machine. A node that works for longer
@@ -181,6 +183,8 @@ class Replica {
   const raft::Core& core() const;
   const Backlog& backlog() const;
   const DiskSpace& disks() const;
+  const DataLimit& data_limit() const;
+  const MemberPressures& pressures() const;
   const StateCheck& state_check() const;
   Elections& elections();
   Timekeeper& time();

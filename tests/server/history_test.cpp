@@ -71,6 +71,18 @@ TEST_F(PageHistory, MajorityLostAndRegained_NotesEachChangeOnce) {
   EXPECT_EQ(after(std::chrono::seconds(9)), Texts{"This node stood still for 9 s."});
 }
 
+TEST_F(PageHistory, WritesAreRefusedHereAndInAnotherShard_NotesBeginningsAndEnds) {
+  after();
+  facts(2).memory.shortage.is_full = true;
+  sample_.view.other_shards = {{.shard = 2, .serves = true, .refusal = "node 1 refuses writes"}};
+  EXPECT_EQ(after(), (Texts{"Node 2 refuses writes with OOM, because the room in memory is full.",
+                            "In shard 2, node 1 refuses writes."}));
+  sample_.view.other_shards = {{.shard = 2, .serves = false}};
+  EXPECT_EQ(after(), Texts());
+  facts(2).memory.shortage.is_full = false;
+  EXPECT_EQ(after(), Texts{"No running node refuses requests any more."});
+}
+
 TEST_F(PageHistory, MembersChange_AreNotedOnlyOnceTheNodeHasCaughtUp) {
   facts(1).raft.is_caught_up = false;
   after();
@@ -81,7 +93,8 @@ TEST_F(PageHistory, MembersChange_AreNotedOnlyOnceTheNodeHasCaughtUp) {
   EXPECT_EQ(after(), (Texts{"Node 4 was added as a learner.", "Node 3 was removed."}));
   members().back().votes = true;
   facts(2).disk.is_full = true;
-  EXPECT_EQ(after(), (Texts{"Node 2 has a full disk.", "Node 4 became a voter."}));
+  EXPECT_EQ(after(), (Texts{"Node 2 has a full disk.", "Node 4 became a voter.",
+                            "Node 2 refuses writes with MISCONF, because the disk is full."}));
 }
 
 TEST_F(PageHistory, ShardComesGetsSlotsFailsAndGoes_NotesEachStepOnce) {

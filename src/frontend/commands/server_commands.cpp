@@ -3,6 +3,7 @@
 #include "frontend/commands/modules.hpp"
 #include "frontend/commands/rows.hpp"
 #include "frontend/core/text.hpp"
+#include "health/refusals.hpp"
 
 namespace holdfast::frontend {
 namespace {
@@ -90,11 +91,11 @@ Reply do_memory_stats(LocalCall& call) {
 }
 
 Reply do_memory_doctor(LocalCall& call) {
-  const std::uint64_t bound = call.settings.maxmemory;
-  const std::uint64_t used = call.services.process.used_memory();
-  if (bound != 0 && used > bound) {
+  const health::Facts facts = call.services.cluster.health_view().own();
+  const auto [used, bound] = facts.room_in_memory();
+  if (health::is_memory_full(facts)) {
     return Reply::verbatim(
-        "Used memory is above maxmemory: writes that may need more memory are refused with -OOM. "
+        "The room in memory is full: writes that may need more are refused with -OOM. "
         "Delete keys, or raise the limit with --memory-limit or CONFIG SET maxmemory.\n");
   }
   if (bound == 0) {
@@ -102,8 +103,8 @@ Reply do_memory_doctor(LocalCall& call) {
         "No memory limit is set. With CONFIG SET maxmemory <bytes>, or --maxmemory, writes are "
         "refused before the machine runs out of memory.\n");
   }
-  return Reply::verbatim("Used memory is within the limit: " + std::to_string(used) + " of " +
-                         std::to_string(bound) + " bytes are used.\n");
+  return Reply::verbatim("There is room in memory: " + std::to_string(bound - used) + " of " +
+                         std::to_string(bound) + " bytes are left for the data.\n");
 }
 
 Reply do_monitor(LocalCall& call) {

@@ -89,6 +89,12 @@ kv::MemoryBudget DataLimit::budget_for_writes(std::uint64_t heap_bytes) {
   return budget;
 }
 
+std::uint64_t DataLimit::room_bytes(std::uint64_t heap_bytes) const {
+  const kv::MemoryBudget budget = current_budget(heap_bytes);
+  if (!budget.is_set()) return UINT64_MAX;
+  return budget.footprint_max - std::min(budget.footprint_max, machine_.footprint());
+}
+
 kv::MemoryBudget DataLimit::current_budget(std::uint64_t heap_bytes) const {
   if (machine_.tiering().is_on) return tiered_budget(heap_bytes);
   // The data must still fit after a node loads it from a snapshot. It may need more heap then,

@@ -32,6 +32,8 @@ class DataLimit {
   void set_limits(Instant now, const MemoryLimits& limits);
   // Returns the budget for writes of this node's clients. Keys that can be evicted count as free.
   kv::MemoryBudget budget_for_writes(std::uint64_t heap_bytes);
+  // Returns how much writes may still add before they get OOM, or UINT64_MAX if there is no limit.
+  std::uint64_t room_bytes(std::uint64_t heap_bytes) const;
   // While values can't be written to the disk, all values in memory count against the limits.
   void set_can_cool(bool can_cool) { can_cool_ = can_cool; }
   // The estimate of the data's memory that own_bytes() limits.

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "base/patience.hpp"
+#include "health/refusals.hpp"
+#include "health/serving.hpp"
 #include "health/text.hpp"
 #include "replica/writes/restored_cluster.hpp"
 
@@ -64,6 +66,7 @@ void History::add(Instant at, std::uint64_t unix_ms, const node::Sample& sample)
   }
   compare_leader(sample);
   if (view_) compare_majority(*view_, sample.view);
+  compare_refusals(sample.view);
   if (std::exchange(snapshots_, sample.events.snapshots) < sample.events.snapshots) {
     note("snapshot", fmt::format("This node has a new snapshot, up to entry {}.",
                                  sample.status.snapshot_index.value()));
@@ -207,6 +210,21 @@ void History::compare_moves(const health::Facts& before, const health::Facts& af
     shares.push_back(fmt::format("shard {} has {}", shard.shard, shard.slots));
   note("move", shares.empty() ? "Slots have moved."
                               : fmt::format("Slots have moved: {}.", fmt::join(shares, ", ")));
+}
+
+void History::compare_refusals(const health::View& view) {
+  compare_refusal(0, health::refusals_in(view), health::serves(view));
+  for (const health::ShardHealth& shard : view.other_shards)
+    compare_refusal(shard.shard, shard.refusal, shard.serves);
+}
+
+// A cluster that serves nothing may report no refusal, although it has not recovered.
+void History::compare_refusal(std::uint64_t shard, const std::string& refusal, bool serves) {
+  if ((refusal.empty() && !serves) || std::exchange(refusals_[shard], refusal) == refusal) return;
+  const std::string place = shard == 0 ? "" : fmt::format("in shard {}, ", shard);
+  const std::string clause =
+      refusal.empty() ? "no running node refuses requests any more" : refusal;
+  note("refusal", health::as_sentence(place + clause), !refusal.empty());
 }
 
 void History::compare_restore(const health::View& before, const node::Sample& after) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,7 +28,8 @@ class History {
   struct Event {
     Instant at;
     std::uint64_t unix_ms = 0;
-    // "node", "election", "majority", "member", "snapshot", "disk", "shard", "move" or "restore"
+    // "node", "election", "majority", "member", "snapshot", "disk", "refusal", "shard", "move" or
+    // "restore"
     std::string_view kind;
     bool is_fault = false;
     std::string text;
@@ -48,6 +50,8 @@ class History {
   void compare_shards(const health::Facts& before, const health::Facts& after);
   void compare_shard(const health::ShardFacts& before, const health::ShardFacts& after);
   void compare_moves(const health::Facts& before, const health::Facts& after);
+  void compare_refusals(const health::View& view);
+  void compare_refusal(std::uint64_t shard, const std::string& refusal, bool serves);
   void compare_restore(const health::View& before, const node::Sample& after);
   void note(std::string_view kind, std::string text, bool is_fault = false);
 
@@ -59,6 +63,8 @@ class History {
   std::uint64_t snapshots_ = 0;
   std::uint64_t led_term_ = 0;  // the term of the last "election" event
   std::optional<Instant> majority_lost_at_;
+  // The last noted refusal of each shard. The key of this node's own cluster is zero.
+  std::map<std::uint64_t, std::string> refusals_;
   bool has_caught_up_ = false;
   bool is_restored_ = false;
 };
