@@ -316,7 +316,7 @@ constexpr Setting kMemoryRows[] = {
      .help = "When this node uses more memory than this, it refuses its clients' writes with an "
              "OOM error, but still serves reads and deletes. Each node checks only its own memory, "
              "so set the same value on all. Default: it follows from --memory-limit. 0: no limit",
-     .see = "memory.md#the-memory-limit"},
+     .see = "memory.md#room-in-memory"},
     {.name = kv::kTieringSetting, .type = kSwitch, .field = at<&Options::data_tiering>,
      .owner = Owner::kCluster, .changes = kAnyTime,
      .in_force = [](const Situation& now) {

@@ -84,7 +84,7 @@ void Node::handshake_failed(const std::string& address) {
 
 HttpLogin Node::log_in(HttpUser visitor) {
   visitor.certificate_name = user_of(std::move(visitor.certificate_name), node_.options);
-  return log_in_by_http(node_.now(), visitor, settings_, for_clients_);
+  return http_logins_.log_in(node_.now(), visitor);
 }
 
 void Node::change_options(const config::Change& change) {

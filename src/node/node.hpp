@@ -144,6 +144,7 @@ class Node final : public PeerEvents {
   frontend::SharedState shared_;
   Audit audit_{node_};
   Clients clients_{settings_, for_clients_};
+  HttpLogins http_logins_{settings_, for_clients_};
   Delivery delivery_{node_, shared_, clients_};
   RoleNews role_news_{clients_};
   Shutdown shutdown_{node_, clients_};

@@ -125,10 +125,11 @@ class Failures:
             client.must("ACL", "SETUSER", "default", ">sécret")
             page.wait_for("#slow-note", "log in")
             assert page.text("td:not(#shards td)") == ""
-            self.log_in(page, "reader", "r")
+            page.log_in("reader", "r")
             page.wait_for("#slow-note", "Refused: this user may not run SLOWLOG GET.")
             page.wait_for("#streams td", "s\\xff")
-            self.log_in(page, "default", "sécret")
+            page.wait_for("#login-note", "as another user")
+            page.log_in("default", "sécret")
             page.wait_for("td.command", MARKUP)
 
             third.kill()
@@ -150,9 +151,3 @@ class Failures:
             page.wait_for("#summary", "Node 1 does not answer.")
             assert page.errors() == []
             assert [one for one in page.requests() if not one.startswith((url(node), "data:"))] == []
-
-    def log_in(self, page, user, password):
-        page.value(f"document.querySelector('[name=user]').value = '{user}'")
-        page.value("document.querySelector('[name=password]').focus()")
-        page.type(password)
-        page.value("document.querySelector('#login button').click()")

@@ -50,7 +50,7 @@ def test_MoreDataThanMemory_MetricsAndPageShowItWithoutAWarning(start):
     with Browser() as page:
         page.open(url(node), {"width": 360, "height": 3000})
         wait_until("cold reads", lambda: wrong_among(node, KEYS[::30]) == {} and " each" in page.text("#members dd"))
-        assert re.search(r"MiB hot, \d+ MiB cold,.* %, .* each,.* left of .* left of ", page.text("#members dd"))
+        assert re.search(r" left of .* left of .*MiB hot, \d+ MiB cold,.* %, .* each,", page.text("#members dd"))
         assert int(re.search(r"9,000 keys, (\d+) MiB", page.text("#observer"))[1]) >= 35
         assert page.errors() == []
 

@@ -114,5 +114,11 @@ class Browser:
     def text(self, selector):
         return self.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((e) => e.textContent).join()")
 
+    def log_in(self, user: str, password: str) -> None:
+        self.value(f"document.querySelector('[name=user]').value = {json.dumps(user)}")
+        self.value("document.querySelector('[name=password]').focus()")
+        self.type(password)
+        self.value("document.querySelector('#login button').click()")
+
     def wait_for(self, selector, text):
         wait_until(f"'{text}' in {selector}", lambda: text in self.text(selector))

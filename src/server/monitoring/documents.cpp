@@ -5,7 +5,9 @@
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 
+#include "health/refusals.hpp"
 #include "health/text.hpp"
+#include "node/clients/http_login.hpp"
 #include "server/monitoring/history.hpp"
 #include "server/monitoring/key_survey.hpp"
 
@@ -46,11 +48,17 @@ struct FieldJson {
   }
 };
 
+json::object room_json(const health::DataRoom& room, bool is_full) {
+  return {{"used_bytes", room.used_bytes}, {"limit_bytes", room.limit_bytes}, {"full", is_full}};
+}
+
 json::object facts_json(health::Facts facts) {
   // Between nodes, lost files also count as a full disk, but operators must see the true cause.
   if (!facts.disk.lost_files.empty()) facts.disk.is_full = false;
   json::object object = FieldJson::fields_of(facts);
   object.erase("figures");
+  object["room_in_memory"] = room_json(facts.room_in_memory(), health::is_memory_full(facts));
+  object["room_on_disk"] = room_json(facts.room_on_disk(), health::is_disk_room_full(facts));
   for (const auto& [name, number] : facts.figures) object[as_text(name)] = number;
   return object;
 }
@@ -88,6 +96,7 @@ json::object shard_json(const health::ShardHealth& shard) {
   object["spare_voters"] = shard.spare_voters;
   object["keys"] = shard.keys;
   object["data_bytes"] = shard.data_bytes;
+  object["page_url"] = as_text(shard.page_url);
   json::array& nodes = object["nodes"].emplace_array();
   for (const health::ShardHealth::Node& node : shard.nodes) {
     json::object& shown = nodes.emplace_back(nullptr).emplace_object();
@@ -139,7 +148,7 @@ json::array ranking_json(const std::vector<KeyReport::Key>& keys) {
 std::string status_json(const health::View& view, const health::Verdict& verdict) {
   json::object object;
   object["state"] = verdict.state();
-  object["summary"] = verdict.summary;
+  object["summary"] = as_text(verdict.summary);
   object["spare_voters"] = verdict.spare_voters;
   object["cluster"] = fmt::format("{:016x}", view.cluster);
   object["seen_by"] = node_json(view.observer);
@@ -149,6 +158,16 @@ std::string status_json(const health::View& view, const health::Verdict& verdict
   for (const health::Member& member : view.members) members.emplace_back(member_json(member));
   json::array& shards = object["shards"].emplace_array();
   for (const health::ShardHealth& shard : verdict.shards) shards.emplace_back(shard_json(shard));
+  return json::serialize(object) + "\n";
+}
+
+std::string login_json(const node::HttpLogin& login, std::string_view advice) {
+  json::object object;
+  object["user"] = nullptr;
+  if (login.user) object["user"] = as_text(login.name);
+  object["certified"] = login.is_certified;
+  object["has_passwords"] = login.has_passwords;
+  object["advice"] = advice;
   return json::serialize(object) + "\n";
 }
 

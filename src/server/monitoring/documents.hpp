@@ -8,6 +8,10 @@
 #include "frontend/shared/slowlog.hpp"
 #include "health/verdict.hpp"
 
+namespace holdfast::node {
+struct HttpLogin;
+}
+
 // The JSON texts of the HTTP port, of `holdfast doctor` and of the log. Each is one line.
 namespace holdfast::server {
 
@@ -15,6 +19,8 @@ class History;
 struct KeyReport;
 
 std::string status_json(const health::View& view, const health::Verdict& verdict);
+// `advice` tells a client whose login has failed what to do.
+std::string login_json(const node::HttpLogin& login, std::string_view advice);
 std::string slowlog_json(const std::vector<frontend::SlowLog::Entry>& entries,
                          const kv::User& user);
 std::string history_json(const History& history, Instant now);

@@ -53,11 +53,40 @@ HttpResponse probe_response(const std::vector<health::Condition>& conditions) {
   return {503, body + "not ready\n"};
 }
 
-HttpResponse refusal(bool is_logged_in, const char* commands) {
-  if (is_logged_in) return {403, fmt::format("this user may not run {}\n", commands)};
-  return {.status = 401,
-          .body = fmt::format("log in as a user who may run {}\n", commands),
-          .headers = "WWW-Authenticate: Basic realm=\"Holdfast\", charset=\"UTF-8\"\r\n"};
+constexpr std::string_view kChallenge =
+    "WWW-Authenticate: Basic realm=\"Holdfast\", charset=\"UTF-8\"\r\n";
+
+// Returns "" if the client only lacks the right password, or has logged in.
+std::string_view advice_on(const node::HttpLogin& login) {
+  if (login.user) return {};
+  switch (login.obstacle) {
+    case node::HttpLogin::Obstacle::kPassword:
+      return login.has_passwords ? "" : "No enabled user has a password. Set one with ACL SETUSER.";
+    case node::HttpLogin::Obstacle::kHostName:
+      return "Without a password, keys and slow commands are not shown at a host name. Open the "
+             "page by the node's IP address or as localhost, or set a password.";
+    case node::HttpLogin::Obstacle::kProtectedMode:
+      return "Without a password, keys and slow commands are shown only to the node's own machine. "
+             "Open the page there, or set a password.";
+  }
+  std::unreachable();
+}
+
+HttpResponse refusal(const node::HttpLogin& login, const char* commands) {
+  if (login.user) return {403, fmt::format("this user may not run {}\n", commands)};
+  std::string body = fmt::format("log in as a user who may run {}\n", commands);
+  if (const std::string_view advice = advice_on(login); !advice.empty())
+    body += fmt::format("{}\n", advice);
+  return {.status = 401, .body = std::move(body), .headers = kChallenge};
+}
+
+// Tells the status page which user it is, or else what would help.
+std::function<HttpResponse()> describe_login(const node::Node&, const node::HttpLogin& login) {
+  return [login]() -> HttpResponse {
+    std::string body = login_json(login, advice_on(login));
+    if (login.user) return {200, std::move(body), kJsonType};
+    return {401, std::move(body), kJsonType, kChallenge};
+  };
 }
 
 }  // namespace
@@ -100,7 +129,7 @@ void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
     return [&, make] { sampler_.refresh([this, make, respond] { respond((this->*make)()); }); };
   };
   const auto with_login = [&](GuardedRoute show, const char* commands) {
-    return [&, show, commands] { after_login(request, respond, show, commands); };
+    return [&, show, commands] { after_login(request, respond, guarded(show, commands)); };
   };
   const std::vector<std::pair<std::string_view, std::function<void()>>> routes{
       {"/", at_once(&HttpPort::page)},
@@ -111,6 +140,7 @@ void HttpPort::route(const HttpRequest& request, HttpServer::Respond respond) {
       {"/status", with_new_sample(&HttpPort::status)},
       {"/history", at_once(&HttpPort::history)},
       {"/events", with_new_sample(&HttpPort::events)},
+      {"/login", [&] { after_login(request, respond, describe_login); }},
       {"/keys", with_login(&HttpPort::keys, "SCAN and MEMORY USAGE")},
       {"/slowlog", with_login(&HttpPort::slowlog, "SLOWLOG GET")}};
   for (const auto& [path, answer] : routes) {
@@ -196,8 +226,17 @@ HttpPort::Document HttpPort::keys(const node::Node& node, const kv::User& user) 
   return [report = surveyor_.report(node.replica().machine(), user)] { return keys_json(report); };
 }
 
+HttpPort::LoginRoute HttpPort::guarded(GuardedRoute show, const char* commands) {
+  return [this, show, commands](const node::Node& node,
+                                const node::HttpLogin& login) -> PendingResponse {
+    const Document document = login.user ? (this->*show)(node, *login.user) : nullptr;
+    if (!document) return [response = refusal(login, commands)] { return response; };
+    return [document] { return HttpResponse{200, document(), kJsonType}; };
+  };
+}
+
 void HttpPort::after_login(const HttpRequest& request, HttpServer::Respond respond,
-                           GuardedRoute show, const char* commands) {
+                           LoginRoute answer) {
   if (needs_certificate_ && !request.certificate_name) {
     return respond({403, "this node demands a client certificate (--tls-auth-clients)\n"});
   }
@@ -207,18 +246,17 @@ void HttpPort::after_login(const HttpRequest& request, HttpServer::Respond respo
   const node::HttpUser visitor{.address = request.address,
                                .credentials = basic_credentials(request.authorization),
                                .certificate_name = request.certificate_name,
-                               .needs_password = !request.is_encrypted && !is_direct(request.host)};
-  mailbox_.post([this, visitor, show, commands, respond = std::move(respond)](node::Node& node) {
-    const node::HttpLogin login = node.log_in(visitor);
-    const Document document = login.user ? (this->*show)(node, *login.user) : nullptr;
-    const auto timer = std::make_shared<asio::steady_timer>(io_, login.delay);
-    timer->async_wait([this, timer, respond, document, commands,
-                       is_logged_in = login.user.has_value()](const ErrorCode&) {
-      --guarded_requests_;
-      respond(document ? HttpResponse{200, document(), kJsonType}
-                       : refusal(is_logged_in, commands));
-    });
-  });
+                               .needs_password = !request.is_encrypted && !is_direct(request.host),
+                               .visit = request.visit};
+  mailbox_.post(
+      [this, visitor, answer = std::move(answer), respond = std::move(respond)](node::Node& node) {
+        const node::HttpLogin login = node.log_in(visitor);
+        const auto timer = std::make_shared<asio::steady_timer>(io_, login.delay);
+        timer->async_wait([this, timer, respond, response = answer(node, login)](const ErrorCode&) {
+          --guarded_requests_;
+          respond(response());
+        });
+      });
 }
 
 }  // namespace holdfast::server

@@ -8,6 +8,7 @@
 
 #include "base/address.hpp"
 #include "health/checks.hpp"
+#include "node/clients/http_login.hpp"
 #include "server/monitoring/http_server.hpp"
 #include "server/monitoring/sampler.hpp"
 #include "server/monitoring/surveyor.hpp"
@@ -39,6 +40,9 @@ class HttpPort {
   // The Document is null if the user lacks permission.
   using Document = std::function<std::string()>;
   using GuardedRoute = Document (HttpPort::*)(const node::Node&, const kv::User&);
+  // A LoginRoute also runs on the node's thread, but even if the login has failed.
+  using PendingResponse = std::function<HttpResponse()>;
+  using LoginRoute = std::function<PendingResponse(const node::Node&, const node::HttpLogin&)>;
 
   void route(const HttpRequest& request, HttpServer::Respond respond);
   std::string silence_text() const;
@@ -54,10 +58,11 @@ class HttpPort {
   HttpResponse events() const;
   Document slowlog(const node::Node& node, const kv::User& user);
   Document keys(const node::Node& node, const kv::User& user);
-  // Checks the request's login, and then responds with the result of `show`. `commands` is for the
-  // error message: it names the commands that the user must be allowed to run.
-  void after_login(const HttpRequest& request, HttpServer::Respond respond, GuardedRoute show,
-                   const char* commands);
+  // `commands` is for the error message: it names the commands that the user must be allowed to
+  // run.
+  LoginRoute guarded(GuardedRoute show, const char* commands);
+  // Checks the request's login, and then responds with the result of `answer`.
+  void after_login(const HttpRequest& request, HttpServer::Respond respond, LoginRoute answer);
 
   Mailbox& mailbox_;
   const health::AskBusy work_;
@@ -66,7 +71,7 @@ class HttpPort {
   Surveyor surveyor_;
   bool needs_tls_ = false;
   bool needs_certificate_ = false;  // routes that show keys or clients need a client certificate
-  int guarded_requests_ = 0;        // pending requests for a GuardedRoute
+  int guarded_requests_ = 0;        // pending requests for a LoginRoute
   std::optional<HttpServer> server_;
   std::thread thread_;
 };

@@ -88,6 +88,7 @@ class HttpServer::Exchange : public std::enable_shared_from_this<Exchange> {
     HttpRequest request{.path = target.substr(0, target.find('?')),
                         .host = std::string(message[http::field::host]),
                         .authorization = std::string(message[http::field::authorization]),
+                        .visit = std::string(message["Holdfast-Visit"]),
                         .address = remote_address(channel_.socket),
                         .is_encrypted = channel_.session != nullptr};
     if (request.is_encrypted && channel_.session->has_peer_certificate()) {

@@ -15,6 +15,7 @@ struct HttpRequest {
   std::string path;  // without the query
   std::string host;
   std::string authorization;
+  std::string visit;    // the header Holdfast-Visit; see node::HttpUser
   std::string address;  // the client's HOST:PORT
   bool is_encrypted = false;
   std::optional<std::string> certificate_name = {};  // if the client has shown a certificate

@@ -1,12 +1,12 @@
 /* global element, fill, withCode, time, Chart, memberCard, Login, slowPart, keysPart,
-   Events, backupParts, showShards, showSlots, shardNote, dataText, kRateScale, kTimeScale */
+   Events, backupParts, showShards, showSlots, shardNote, dataText, otherPages, kRateScale, kTimeScale */
 /* exported ask */
 "use strict";
 
 const kPauseMs = 1000;
 const kTimeoutMs = 4000;
 const kProblemsShown = 6;
-const kMarkedEvents = ["election", "majority", "member", "shard", "move", "restore"];
+const kMarkedEvents = ["election", "majority", "member", "refusal", "shard", "move", "restore"];
 const kMarks = {ok: "✓", degraded: "!", down: "✕", lost: "?", unknown: "…"};
 
 const byId = (id) => document.getElementById(id);
@@ -67,10 +67,12 @@ function show(status) {
   fill(byId("observer"), `as node ${status.seen_by}${own.shard ? ` of shard ${own.shard}` : ""} sees it · ` +
       `${own.build} · term ${own.term} · ${dataText(own, status)}`);
   for (const label of document.querySelectorAll(".of-node")) fill(label, `of node ${status.seen_by}`);
+  fill(byId("other-pages"));
   showShards(own, status);
   showSlots(own, status);
   fill(byId("backups"), ...backupParts(status));
   showProblems(status.problems);
+  login.update(own.page_url);
   fill(byId("members"), ...status.members.map((member) => memberCard(member, status)));
   const all = (name) => status.members.map((member) => member.facts?.[name] ?? 0);
   const sum = (name) => all(name).reduce((a, b) => a + b);
@@ -104,8 +106,10 @@ async function loadEvents() {
 function showSilence(reason) {
   const name = last ? `Node ${last.status.seen_by}` : "The node";
   const age = last ? `The values below are ${time(Math.max(Date.now() - last.at, 1000) * 1000)} old. ` : "";
+  const pages = last ? otherPages(last.status) : [];
   showVerdict(last ? "lost" : "unknown", reason ? `${name} can't tell its state: ${reason}.` : `${name} does not answer.`,
-      `${age}Open the page of another member, or run \`holdfast doctor\`.`);
+      `${age}Run \`holdfast doctor\`${pages.length ? ", or open another page:" : "."}`);
+  fill(byId("other-pages"), ...pages);
   showProblems([]);
 }
 
@@ -117,7 +121,6 @@ async function update() {
     if (last && Date.now() - last.at > kTimeoutMs) hasHistory = false;
     last = {status: JSON.parse(text), at: Date.now()};
     show(last.status);
-    login.update();
     await Promise.all([loadEvents(), hasHistory || loadHistory()]);
   } catch (error) {
     showSilence("its answer can't be read");

@@ -1,4 +1,4 @@
-/* global element, count, size, time */
+/* global element, count, keysText, size, time */
 /* exported memberCard, bar */
 "use strict";
 
@@ -29,15 +29,24 @@ function diskParts(facts) {
   return [facts.disk_full ? `full, ${free}` : free, bar(1 - facts.disk_free_bytes / facts.disk_size_bytes)];
 }
 
-// With data tiering, the memory is meant to be nearly full, so a bar would only alarm.
-function memoryParts(facts) {
-  const [used, limit] = facts.memory_max_bytes ? [facts.memory_used_bytes, facts.memory_max_bytes]
-    : [facts.memory_resident_bytes, facts.memory_machine_bytes];
-  return limit ? [`${size(used)} of ${size(limit)}`, facts.data_tiering ? "" : bar(used / limit)] : [size(used)];
+// Returns the limit that the used memory stays below. Without a memory-limit, that is maxmemory, unless data tiering or
+// an eviction policy makes maxmemory count only a part of the memory.
+function memoryLimit(facts) {
+  if (facts.memory_limit_bytes > facts.memory_max_bytes) return facts.memory_limit_bytes;
+  const countsAll = !facts.data_tiering && !facts.has_eviction_policy;
+  return facts.memory_default_limit_bytes || (countsAll && facts.memory_max_bytes) || facts.memory_machine_bytes;
 }
 
-function roomParts(used, limit) {
-  return limit ? [`${size(Math.max(limit - used, 0))} left of ${size(limit)}`, bar(used / limit)] : ["no limit"];
+function roomParts({used_bytes: used, limit_bytes: limit, full}) {
+  if (!limit) return ["no limit"];
+  return full ? [`full, at ${size(limit)}`, bar(1)] : [`${size(Math.max(limit - used, 0))} left of ${size(limit)}`, bar(used / limit)];
+}
+
+function memoryRows(facts, row) {
+  const [used, limit, room] = [facts.memory_used_bytes, memoryLimit(facts), facts.room_in_memory];
+  const parts = limit ? [`${size(used)} of ${size(limit)}`, bar(used / limit)] : [size(used)];
+  if (!room.limit_bytes || room.limit_bytes === limit) return row("Memory", ["memory"], ...parts);
+  return [...row("Memory", [], ...parts), ...row("Room in memory", ["memory", "large_collections"], ...roomParts(room))];
 }
 
 function coldReadText(facts) {
@@ -48,27 +57,29 @@ function coldReadText(facts) {
 
 // A member with less room than the cluster's limit shows its own.
 function diskRoomParts(facts) {
-  const rooms = [facts.tiered_data_bytes_max, facts.shared_disk_room_bytes].filter(Boolean);
-  return roomParts(facts.tiered_data_bytes, rooms.length ? Math.min(...rooms) : 0);
+  const limits = [facts.room_on_disk.limit_bytes, facts.shared_disk_room_bytes].filter(Boolean);
+  return roomParts({...facts.room_on_disk, limit_bytes: limits.length ? Math.min(...limits) : 0});
 }
 
 function damageRow(facts, row) {
-  const keys = facts.cold_damaged_keys;
-  return keys ? row("Damaged", ["cold_damage"], `${count(keys)} ${keys === 1 ? "key" : "keys"}`) : [];
+  return facts.cold_damaged_keys ? row("Damaged", ["cold_damage"], keysText(facts.cold_damaged_keys)) : [];
 }
 
 function tieringRows(facts, row) {
   return [
+    ...row("Room on disk", ["disk_room", "no_room"], ...diskRoomParts(facts)),
     ...row("Values", ["cooling"], `${size(facts.hot_bytes)} hot, ${size(facts.cold_bytes)} cold`),
-    ...row("Cold reads", ["working_set", "cold_reads_slow"], coldReadText(facts)),
-    ...row("RAM room", ["memory", "large_collections"], ...roomParts(facts.pinned_bytes, facts.pinned_bytes_max)),
-    ...row("Disk room", ["disk_room", "no_room"], ...diskRoomParts(facts))];
+    ...row("Cold reads", ["working_set", "cold_reads_slow"], coldReadText(facts))];
 }
 
-function cacheParts(facts) {
-  const budget = facts.cache_budget_bytes;
-  return [`${size(facts.cache_bytes)} of ${size(budget)}, ${count(facts.evicted_keys)} evicted`,
-    bar(facts.cache_bytes / budget)];
+// Only declared caches have a budget. The keys that maxmemory-policy may evict count as free in the rows of the room.
+function cacheRows(facts, row) {
+  const [bytes, budget] = [facts.cache_bytes, facts.cache_budget_bytes];
+  const mayEvict = budget || facts.memory_evictable_bytes || facts.evicted_keys;
+  return [
+    ...budget ? row("Caches", [], `${size(bytes)} of ${size(budget)}`, bar(bytes / budget)) : [],
+    ...facts.memory_evictable_bytes ? row("Evictable", [], size(facts.memory_evictable_bytes)) : [],
+    ...mayEvict ? row("Evicted", [], keysText(facts.evicted_keys)) : []];
 }
 
 function indexParts(facts) {
@@ -91,10 +102,10 @@ function factList(facts, severity, isTooSmall) {
   return element("dl", "",
       ...row("Lag", ["behind", "cut_off", "snapshot_failed"], lagText(facts, isTooSmall)),
       ...row("Disk", ["lost_files", "disk_full", "disk_low"], ...diskParts(facts)),
-      ...row("Memory", ["memory"], ...memoryParts(facts)),
+      ...memoryRows(facts, row),
       ...facts.data_tiering ? tieringRows(facts, row) : [],
       ...damageRow(facts, row),
-      ...facts.cache_budget_bytes ? row("Caches", [], ...cacheParts(facts)) : [],
+      ...cacheRows(facts, row),
       ...facts.indexes ? row("Indexes", ["index_memory", "index_backlog"], ...indexParts(facts)) : [],
       ...row("Sync", ["disk_slow"], syncText(facts)),
       ...row("Clients", ["clients"], count(facts.clients)),

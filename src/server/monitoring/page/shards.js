@@ -1,4 +1,4 @@
-/* global element, fill, count, size */
+/* global element, fill, count, keysText, size */
 /* exported showShards, shardNote, dataText */
 "use strict";
 
@@ -19,21 +19,23 @@ function shardRow(row, own, status) {
       whileUp(String(shard.spare_voters), ""),
       element("td", "number wide", count(row.slots)),
       whileUp(count(shard.keys || row.keys)),
-      whileUp(size(row.memory_used_bytes)),
+      whileUp(size(shard.data_bytes), ""),
       element("td", "client wide", row.address));
 }
 
-// Shows the summary of the first shard that is down or has a critical problem, or else that of this node's shard.
+// Shows the summary of the first shard that is down or has a critical problem, or else that of this node's shard. It is
+// left out if the store's summary already quotes it.
 function shardNote(facts, status) {
   const troubled = status.problems.find((problem) => problem.shard && problem.severity === "critical");
   const shard = status.shards.find((one) => one.state === "down") ??
       status.shards.find((one) => one.shard === (troubled ?? facts).shard);
-  return shard ? element("small", "", ` Shard ${shard.shard}: ${shard.summary}`) : "";
+  if (!shard || status.summary.includes(shard.summary.slice(1, -1))) return "";
+  return element("small", "", ` Shard ${shard.shard}: ${shard.summary}`);
 }
 
 // Describes the number and size of the keys in the whole store.
 function dataText(facts, status) {
-  const amount = (keys, bytes) => `${count(keys)} ${keys === 1 ? "key" : "keys"}, ${size(bytes)}`;
+  const amount = (keys, bytes) => `${keysText(keys)}, ${size(bytes)}`;
   if (status.shards.length === 0) return amount(facts.keys, facts.data_bytes + facts.cold_bytes);
   const up = status.shards.filter((shard) => shard.state !== "down");
   const sum = (part) => up.reduce((total, shard) => total + part(shard), 0);

@@ -1,4 +1,4 @@
-/* exported element, fill, withCode, literal, count, size, time */
+/* exported element, fill, withCode, literal, count, keysText, size, time */
 "use strict";
 
 // Makes an element. Strings among the children become text, never markup.
@@ -34,6 +34,8 @@ function literal(text) {
 }
 
 function count(number) { return number.toLocaleString("en-US"); }
+
+function keysText(keys) { return `${count(keys)} ${keys === 1 ? "key" : "keys"}`; }
 
 function rounded(number) { return String(Number(number.toFixed(number < 10 ? 1 : 0))); }
 
