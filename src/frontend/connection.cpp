@@ -49,6 +49,24 @@ kv::Call call_of(const replica::Completion& completion, const ReplyQueue::Purpos
   return words.empty() ? kv::Call() : kv::parse_logged_call(words);
 }
 
+// Returns the client's words if the node has submitted another command for them, or else null.
+const Transaction::Words* replaced_words(const ReplyQueue::Purpose& purpose) {
+  if (const auto* subscribe = std::get_if<ReplyQueue::Subscribe>(&purpose.kind))
+    return &subscribe->words;
+  const auto* submitted = std::get_if<ReplyQueue::Submitted>(&purpose.kind);
+  return submitted != nullptr ? &submitted->words : nullptr;
+}
+
+void count_answer(ConnectionContext& c, const replica::Completion& completion,
+                  const ReplyQueue::Purpose& purpose) {
+  const kv::Command& row = c.out.replies.row_of(completion.key.request);
+  const Transaction::Words* replaced = replaced_words(purpose);
+  if (replaced == nullptr) return count_request(c, row, completion.reply, completion.timings);
+  const auto words = views(*replaced);
+  const kv::Call sent{.words = words, .row = &row, .args = words};
+  count_request(c, row, completion.reply, completion.timings, &sent);
+}
+
 }  // namespace
 
 Connection::Connection(std::uint64_t id, std::string address, const Settings& settings,
@@ -197,7 +215,7 @@ void Connection::answer(replica::Completion& completion) {
       reply = std::move(*refusal);
     }
   }
-  count_request(c_, replies.row_of(request), reply, completion.timings);
+  count_answer(c_, completion, purpose);
   note_outcome(c_.client, replies.path_of(request), reply, completion.timings);
   deliver(completion, purpose);
   if (purpose.cached_keys) {

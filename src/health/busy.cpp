@@ -7,9 +7,10 @@
 namespace holdfast::health {
 
 std::string Busy::text() const {
-  const std::string request = !script.empty()      ? script_text(script, user)
-                              : command == "|exec" ? "a transaction"
-                                                   : fmt::format("the command '{}'", command);
+  const std::string request = !script.empty()         ? script_text(script, user)
+                              : command == "exec"     ? "a transaction"
+                              : command == "internal" ? "work of its own"
+                                                      : fmt::format("the command '{}'", command);
   return fmt::format("has been busy for {}, now with {} {}", time_text(ms), request,
                      entry == 0 ? "as a read" : fmt::format("in log entry {}", entry));
 }

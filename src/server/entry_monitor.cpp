@@ -10,6 +10,7 @@
 #include <new>
 #include <utility>
 
+#include "kv/request/transaction.hpp"
 #include "server/monitoring/sensors.hpp"
 
 namespace holdfast::server {
@@ -60,6 +61,15 @@ void on_fatal_signal(int number, siginfo_t* signal, void*) {
   if (signal->si_code <= 0) static_cast<void>(::raise(number));
 }
 
+// Returns the name by which users know the command. An internal command has the name of the
+// client's command for which it stands, or "internal" if it is a node's own work.
+std::string_view public_name_of(const kv::Command& row) {
+  if (!row.is_internal()) return row.name;
+  if (row.name == kv::kExec) return "exec";
+  if (row.name == kv::kVersions) return "watch";
+  return row.checked_as != nullptr ? row.checked_as->name : "internal";
+}
+
 }  // namespace
 
 std::optional<std::string> CostlyEntries::look(Instant now, std::uint64_t entry,
@@ -99,7 +109,7 @@ std::optional<std::string> BusyMeter::look(Instant now, std::uint64_t entry,
   const Duration time = now - *since_;
   if (time < kCostlyTime) return std::nullopt;
   busy_ = health::Busy{static_cast<std::uint64_t>(time / std::chrono::milliseconds(1)), entry,
-                       std::string(seen.command->name), seen.script, seen.user};
+                       std::string(public_name_of(*seen.command)), seen.script, seen.user};
   if (time < 2 * reported_) return std::nullopt;
   reported_ = time;
   return "this node " + busy_->text();

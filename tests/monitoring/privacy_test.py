@@ -93,3 +93,33 @@ def test_SlowLog_ShowsAUserOnlyTheKeysThatItMayRead(shape, cleanup):
     code, body = get(node, "/slowlog", login="orders:orders")
     assert (code, own in body, NAME in body) == (200, True, False)
     assert ["SET", other, NAME] in [entry[3] for entry in node.ask("SLOWLOG", "GET", -1)]
+
+
+@started_with("--slowlog-log-slower-than=0", "--slowlog-max-len=1000", listeners=["http"])
+def test_NodesRewriteRequests_ReportsHaveOnlyWhatTheClientSent(shape, cleanup):
+    cleanup.enter_context(shape.at_rest())
+    client = shape.connect()
+    session = client.must("SESSION", "OPEN")
+    script = client.must("SCRIPT", "LOAD", "return 1")
+    alone = ["WATCH k", "UNWATCH", f"ONCE {session} 1 RPUSH k a b", "BLPOP k 1", f"EVALSHA {script} 1 k",
+             "FT.SEARCH numbers *"]
+    of_catalog = ["FT.CREATE numbers SCHEMA n NUMERIC", "CONFIG SET notify-keyspace-events KEA", "ACL DELUSER nobody"]
+    client.must_all([
+        *of_catalog, *alone, "HSET document n 1", "FT.DROPINDEX numbers DD", f"ACL SETUSER other >{NAME}",
+        "WATCH k", "MULTI", f"ECHO {NAME}", "LLEN k", f"ONCE {session} 2 EXEC",
+        "MULTI", *["LLEN k"] * 40, ["EVALSHA", script, 1, "k"], "EXEC",
+        "SELECT 1", "MULTI", "SET a 1", "EXEC", "WATCH a"])
+    assert " cmd=watch " in shape.ask("CLIENT", "LIST")
+    client.must("SUBSCRIBE", "news")
+
+    def logged(node):
+        return [" ".join(entry[3]) for entry in node.ask("SLOWLOG", "GET", -1)]
+
+    expected = {*alone, f"MULTI ; LLEN k ; ONCE {session} 2 EXEC", "MULTI ; SET a 1 ; EXEC", "SUBSCRIBE news",
+                f"MULTI ; {'LLEN k ; ' * 7}EVALSHA {script} 1 k ; ... (33 more commands) ; EXEC"}
+    if not shape.has_shards:  # otherwise shard 1 executes these, and the client's node does not time them
+        expected |= {*of_catalog, f"ACL SETUSER other {HIDDEN}"}
+    assert expected - set(logged(shape.entry)) == set()
+    for node in shape.nodes:
+        assert [line for line in logged(node) if line != f"ECHO {NAME}" and re.search(rf"\||{NAME}", line)] == []
+        assert "cmdstat_|" not in str(node.info("commandstats")) and '"|' not in get(node, "/metrics")[1]

@@ -44,6 +44,9 @@ class ReplyQueue {
     const LocalCommand* command = nullptr;
     Transaction::Words words;
   };
+  struct Submitted {  // a local command such as ACL SETUSER, which has submitted an internal one
+    Transaction::Words words;
+  };
   struct Exec {  // has work left for the connection, if it is executed
     std::uint32_t database = 0;
     // SUBSCRIBE and its relatives, and the PINGs after them, by their positions in the transaction.
@@ -53,7 +56,7 @@ class ReplyQueue {
     std::map<std::size_t, Transaction::Queued> reports = {};
   };
   struct Purpose {
-    std::variant<std::monostate, LoginRead, IndexStep, WatchRead, Subscribe, Exec> kind;
+    std::variant<std::monostate, LoginRead, IndexStep, WatchRead, Subscribe, Submitted, Exec> kind;
     std::optional<kv::KeyNames> cached_keys;  // for the client's own cache; see CLIENT TRACKING
   };
 

@@ -103,7 +103,7 @@ kv::Reply ConnectionContext::execute_local(const LocalCommand& command, kv::Args
   if (command.changes_tracking) executor->listening_changed(command, {});
   count_executed(command.spec, spent.total, reply);
   services.shared.statistics.counts.execution_sum += spent.execution;
-  note_time(*this, &command.spec, args, spent);
+  note_time(*this, {.words = args, .row = &command.spec, .args = args}, spent);
   return reply;
 }
 
@@ -113,6 +113,7 @@ void ConnectionContext::submit_local(const LocalCommand& command, kv::Args args)
   const ConnectionLoad current_load = load();
   LocalCall call{args, client, current_load, settings, services, now};
   const auto request = expect(Path::kLog, next_form(), command.spec, args);
+  out.replies.purpose_of(request).kind = ReplyQueue::Submitted{{args.begin(), args.end()}};
   if (auto reply = command.submit(call, request)) {
     reply->is_error() ? services.shared.statistics.rejected(command.spec.name, *reply)
                       : count_executed(command.spec, {}, *reply);

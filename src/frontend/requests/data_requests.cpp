@@ -71,14 +71,15 @@ bool DataRequests::try_answer_at_once(kv::Call& call) {
   if (!reply) return false;
   c_.note_command(*call.row);
   c_.count_executed(*call.row, {}, *reply);
-  note_time(c_, call.row, call.words, {});
+  note_time(c_, call, {});
   if (c_.client.wants_resp2_shapes()) choose_resp2_shapes(*reply);
   c_.add_reply(std::move(*reply));
   return true;
 }
 
 Verdict DataRequests::run(ClientCall& call, ReplyQueue::WatchRead* watch) {
-  const kv::Command& spec = *call.outer();
+  // Statistics and CLIENT LIST name the client's command, and not the read that WATCH makes.
+  const kv::Command& spec = watch != nullptr ? find_local("watch")->spec : *call.outer();
   call.database = c_.client.database;
   call.is_no_touch = c_.client.is_no_touch;
   const bool writes = may_write(c_.services.machine, call);

@@ -72,12 +72,10 @@ void IndexSteps::answered(replica::Completion& completion) {
 }
 
 Verdict IndexSteps::finish(const ClientCall& held, kv::Reply reply) {
-  // Make the slow log show the client's command instead of the internal step's.
-  replica::Timings timings = step_ ? std::move(step_->timings) : replica::Timings();
-  timings.command = replica::CommandBytes(kv::encoded_command(held.words));
+  const replica::Timings timings = step_ ? std::move(step_->timings) : replica::Timings();
   step_.reset();
   c_.note_command(*held.row);
-  count_request(c_, *held.row, reply, timings);
+  count_request(c_, *held.row, reply, timings, &held);
   return c_.answer(std::move(reply));
 }
 

@@ -54,41 +54,56 @@ void count_transaction(ConnectionContext& c, const kv::Call& call, const kv::Rep
   }
 }
 
+void note_commit(RequestTimes& times, const kv::Command& row, const replica::Timings& timings,
+                 const TimeSpent& spent) {
+  if (!row.is_write() || timings.committed == Instant()) return;
+  const Duration commit = spent.disk + spent.quorum;
+  times.commits.add(commit);
+  times.commits_us += static_cast<std::uint64_t>(commit.count());
+}
+
 }  // namespace
 
 void count_request(ConnectionContext& c, const kv::Command& row, const kv::Reply& reply,
-                   const replica::Timings& timings) {
+                   const replica::Timings& timings, const kv::Call* sent) {
   Statistics& statistics = c.services.shared.statistics;
   const bool is_measured = timings.asked > Instant();
   const TimeSpent spent = is_measured ? spent_on(timings, c.now) : TimeSpent();
   c.count_executed(row, spent.total, reply);
+  if (!is_measured) return;
   statistics.counts.execution_sum += spent.execution;
-  if (is_measured && row.is_write() && timings.committed > Instant()) {
-    const Duration commit = spent.disk + spent.quorum;
-    statistics.times.commits.add(commit);
-    statistics.times.commits_us += static_cast<std::uint64_t>(commit.count());
-  }
+  note_commit(statistics.times, row, timings, spent);
   const bool is_exec = row.has(kv::flag::kTransaction);
-  if (!is_measured || !(is_exec || is_notable(c.settings, spent.total))) return;
+  if (!is_exec && !is_notable(c.settings, spent.total)) return;
+  if (sent != nullptr) return note_time(c, *sent, spent);
   const auto args = kv::decoded_command(timings.command.view());
   if (args.empty()) return;
   const kv::Call call = kv::parse_logged_call(args);
   if (is_exec) count_transaction(c, call, reply, spent.total);
-  note_time(c, call.outer(), call.words, spent);
+  note_time(c, call, spent);
 }
 
-void note_time(const ConnectionContext& c, const kv::Command* row, kv::Args args,
-               const TimeSpent& spent) {
+void note_hosted_request(ConnectionContext& c, const kv::Call& call,
+                         const replica::Timings& timings) {
+  Statistics& statistics = c.services.shared.statistics;
+  ++statistics.counts.hosted_requests;
+  if (timings.asked == Instant()) return;
+  const TimeSpent spent = spent_on(timings, c.now);
+  note_commit(statistics.times, *call.outer(), timings, spent);
+  note_time(c, call, spent);
+}
+
+void note_time(const ConnectionContext& c, const kv::Call& call, const TimeSpent& spent) {
   Statistics& statistics = c.services.shared.statistics;
   const Settings& bounds = c.settings;
-  if (!is_notable(bounds, spent.total) || (row != nullptr && row->has(kv::flag::kHasPassword)))
-    return;
+  if (!is_notable(bounds, spent.total) || !SlowWords::is_of_client(call)) return;
+  if (call.row != nullptr && call.row->has(kv::flag::kHasPassword)) return;
   const std::uint64_t unix_seconds = c.services.process.unix_time_us() / kMicros;
   statistics.record_latency(unix_seconds, spent, bounds.latency_threshold_ms);
   const auto add_to = [&](SlowLog& log) {
     log.add({.unix_seconds = unix_seconds,
              .spent = spent,
-             .words = SlowWords(row, args),
+             .words = SlowWords(call),
              .address = c.client.address,
              .client_name = c.client.name},
             bounds.slowlog_length_max);

@@ -132,6 +132,9 @@ Figures traffic_figures(const Statistics& statistics) {
      .metric = "sent_bytes_total", .help = "Bytes to clients."},
     {.value = statistics.errors_total(), .info = "total_error_replies",
      .metric = "error_replies_total", .help = "Error replies of all kinds."},
+    {.value = counts.hosted_requests, .metric = "hosted_requests_total",
+     .help = "Requests that other shards have forwarded to this node. Only the client's node "
+             "counts their commands."},
     {.value = counts.hits, .info = "keyspace_hits",
      .metric = "keyspace_hits_total", .help = "Keys that GET, GETEX and MGET have found."},
     {.value = counts.misses, .info = "keyspace_misses",

@@ -7,7 +7,7 @@
 
 #include "base/time.hpp"
 #include "frontend/shared/readable_keys.hpp"
-#include "kv/core/command.hpp"
+#include "kv/core/call.hpp"
 
 namespace holdfast::frontend {
 
@@ -22,13 +22,17 @@ struct TimeSpent {
 };
 std::string to_string(const TimeSpent& spent);
 
-// The words of a slow request. As in Redis, at most 32 are kept, and 128 bytes of each. Passwords
-// are not kept.
+// The words of a slow request, as its client has sent them. As in Redis, at most 32 are kept, and
+// 128 bytes of each. Passwords are not kept. A transaction reads `MULTI ; SET a 1 ; EXEC`.
 class SlowWords {
  public:
   SlowWords() = default;
-  // `row` is null for an unknown command.
-  SlowWords(const kv::Command* row, kv::Args args);
+  // REQUIRES: is_of_client(call).
+  explicit SlowWords(const kv::Call& call);
+
+  // Whether the call stands for commands of a client. This is false for the steps that a node sends
+  // on a client's behalf, such as a search for a script at other shards.
+  static bool is_of_client(const kv::Call& call);
 
   // Returns the words for a user who may read these keys. Other keys are replaced by kv::kRedacted.
   // So are all further arguments, unless the request can concern only keys that the user may read.
@@ -42,12 +46,13 @@ class SlowWords {
     Kind kind = Kind::kArgument;
   };
 
-  // `call` is the request with the words `all`, or a command in that transaction.
-  void classify(const kv::Call& call, kv::Args all);
-  void note_key(std::size_t position);
+  void add_transaction(const kv::Call& call);
+  // Adds at most `words_max` words, without those of ONCE.
+  void add_command(const kv::Call& call, std::size_t words_max);
+  void add_once(const kv::Call& call);
+  void add(std::string_view word, Kind kind);
 
   std::vector<Word> words_;
-  std::size_t cut_words_ = 0;
   // The arguments may reveal keys that are not among `words_`, as a script or a pattern does.
   bool may_reveal_other_keys_ = false;
 };
@@ -66,6 +71,9 @@ class SlowLog {
 
   void add(Entry entry, std::size_t length_max);
   const std::deque<Entry>& entries() const { return entries_; }
+  // Returns the `newest` newest entries, followed by those older ones that are among the `slowest`
+  // slowest of all.
+  std::vector<Entry> excerpt(std::size_t newest, std::size_t slowest) const;
   void clear() { entries_.clear(); }
 
  private:

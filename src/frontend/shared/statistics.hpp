@@ -63,7 +63,8 @@ class Statistics {
   // These events are only counted.
   struct Counts {
     std::uint64_t commands = 0;
-    std::uint64_t hits = 0;  // the keys that GET, GETEX and MGET found
+    std::uint64_t hosted_requests = 0;  // of other nodes' clients; they are not in `commands`
+    std::uint64_t hits = 0;             // the keys that GET, GETEX and MGET found
     std::uint64_t misses = 0;
     std::uint64_t bytes_in = 0;
     std::uint64_t bytes_out = 0;

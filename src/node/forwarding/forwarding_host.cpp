@@ -180,7 +180,7 @@ void ForwardingHost::complete(replica::Completion&& completion) {
   }
 }
 
-// Adds a forwarded request to this node's statistics and slow log. The client's node counts it too.
+// Tells this node's slow log of a forwarded request. The client's node counts its command.
 void ForwardingHost::count(const replica::Completion& completion) {
   const auto [client, request] = completion.key;
   const auto stream = streams_.find(Downstream::id_of(client));
@@ -195,7 +195,7 @@ void ForwardingHost::count(const replica::Completion& completion) {
     counted_.client.address =
         known == node_.far_peers.end() ? "" : known->second.front().to_string();
   }
-  frontend::count_request(counted_, *call.outer(), completion.reply, completion.timings);
+  frontend::note_hosted_request(counted_, call, completion.timings);
 }
 
 void ForwardingHost::note(const replica::Notice& notice) {

@@ -25,7 +25,8 @@ constexpr std::string_view kPagePolicy =
     "Content-Security-Policy: default-src 'none'; script-src 'unsafe-inline'; style-src "
     "'unsafe-inline'; connect-src 'self'; img-src data:; form-action 'none'; base-uri 'none'\r\n";
 constexpr int kGuardedRequestsMax = 16;
-constexpr std::ptrdiff_t kSlowCommandsMax = 32;
+constexpr std::size_t kSlowCommandsMax = 32;
+constexpr std::size_t kSlowestCommandsMax = 5;
 // A node whose thread is busy still reports itself as ready for this long. All nodes execute a long
 // write at the same time, so without this grace period they would all become unready together.
 constexpr Duration kReadyBusyMax = std::chrono::seconds(10);
@@ -216,9 +217,9 @@ HttpResponse HttpPort::events() const {
 
 HttpPort::Document HttpPort::slowlog(const node::Node& node, const kv::User& user) {
   if (!may_run(user, {"slowlog", "get"})) return nullptr;
-  const auto& all = node.slowlog().entries();
-  std::vector newest(all.begin(), all.begin() + std::min(std::ssize(all), kSlowCommandsMax));
-  return [entries = std::move(newest), user] { return slowlog_json(entries, user); };
+  return [entries = node.slowlog().excerpt(kSlowCommandsMax, kSlowestCommandsMax), user] {
+    return slowlog_json(entries, user);
+  };
 }
 
 HttpPort::Document HttpPort::keys(const node::Node& node, const kv::User& user) {

@@ -1,4 +1,4 @@
-/* global element, fill, time */
+/* global element, fill, time, moment */
 /* exported Chart, kRateScale, kTimeScale */
 "use strict";
 
@@ -128,6 +128,6 @@ class Chart {
     this.svg.replaceChildren(shape("title", {}, pointedAt.map((mark) => mark.text).reverse().join("\n")), ...shapes);
     fill(this.legend, ...kSeries.map((name) => element("span", name, element("i"),
         element("b", "", shown[name] === null ? "no" : this.format(shown[name])), ` ${name}`)),
-        element("span", "muted", shown === newest ? "" : new Date(shown.at).toLocaleTimeString()));
+        element("span", "muted", shown === newest ? "" : moment(shown.at)));
   }
 }

@@ -1,5 +1,5 @@
 /* global element, fill, count, time */
-/* exported Events, backupParts */
+/* exported Events, backupParts, moment */
 "use strict";
 
 const kEventsShown = 6;
