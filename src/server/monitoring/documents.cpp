@@ -9,7 +9,7 @@
 #include "health/text.hpp"
 #include "node/clients/http_login.hpp"
 #include "server/monitoring/history.hpp"
-#include "server/monitoring/key_survey.hpp"
+#include "server/monitoring/key_report.hpp"
 
 namespace holdfast::server {
 
@@ -129,6 +129,7 @@ json::array ranking_json(const std::vector<KeyReport::Key>& keys) {
     object["type"] = key.type;
     object["bytes"] = key.bytes;
     if (key.length) object["length"] = *key.length;
+    if (key.is_cold) object["cold"] = true;
     if (!key.group_count) continue;
     object["group_count"] = *key.group_count;
     json::array& groups = object["groups"].emplace_array();
@@ -227,9 +228,9 @@ std::string keys_json(const KeyReport& report) {
   object["share"] = report.share;
   object["age_ms"] = report.age / std::chrono::milliseconds(1);
   object["restricted"] = report.is_restricted;
-  object["prefixes"] = prefixes_json(report.prefixes);
-  object["other_keys"] = report.others.keys;
-  object["other_bytes"] = report.others.bytes;
+  object["prefixes"] = prefixes_json(report.prefixes.largest);
+  object["other_keys"] = report.prefixes.others.keys;
+  object["other_bytes"] = report.prefixes.others.bytes;
   object["largest"] = ranking_json(report.largest);
   object["lists"] = ranking_json(report.lists);
   object["streams"] = ranking_json(report.streams);

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <initializer_list>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,62 +9,21 @@
 
 #include "base/time.hpp"
 #include "kv/machine/state_machine.hpp"
-
-namespace holdfast::kv {
-class Entry;
-}
+#include "server/monitoring/key_report.hpp"
+#include "server/monitoring/prefix_tally.hpp"
+#include "server/monitoring/rankings.hpp"
+#include "server/monitoring/stream_survey.hpp"
 
 namespace holdfast::server {
 
-// The result of a survey. The bytes of a key are those of its name and its value.
-struct KeyReport {
-  struct Amount {
-    std::uint64_t keys = 0;
-    std::uint64_t bytes = 0;
-
-    void add(const Amount& more) {
-      keys += more.keys;
-      bytes += more.bytes;
-    }
-  };
-  struct Prefix {
-    std::uint32_t database = 0;
-    std::string text;  // ends with a colon; empty for the keys that have no prefix
-    Amount amount;
-    std::vector<Prefix> parts = {};  // the largest two-level prefixes, such as "a:b:"
-  };
-  struct Group {
-    std::string name;
-    std::uint64_t lag = 0;  // undelivered entries; exact even if XINFO GROUPS reports nil
-    std::uint64_t pending = 0;
-    std::uint64_t consumers = 0;
-  };
-  struct Key {
-    std::uint32_t database = 0;
-    std::string name;  // a long name is truncated with an ellipsis
-    std::string_view type;
-    std::uint64_t bytes = 0;
-    std::optional<std::uint64_t> length = {};       // set only in `lists` and `streams`
-    std::optional<std::uint64_t> group_count = {};  // only for a user who may see the groups
-    std::vector<Group> groups = {};                 // the consumer groups that lag most
-  };
-
-  double share = 0;            // the fraction of keys visited; amounts count only these keys
-  Duration age = {};           // the time since the survey began
-  bool is_restricted = false;  // a key or a database was left out because of the user's ACL
-  std::vector<Prefix> prefixes = {};
-  Amount others = {};  // the keys of all prefixes that are not listed
-  std::vector<Key> largest = {};
-  std::vector<Key> lists = {};
-  std::vector<Key> streams = {};
-};
-
 // One incremental scan of all keys. Clients may change keys between calls of advance(). The scan
-// goes by hash slot, so the keys seen so far are a random sample, unless they share hash tags.
+// goes by hash slot, so the keys seen so far are a random sample, unless they share hash tags. If
+// the amounts of the largest prefixes are not exact after that, a second pass counts them again.
 //
 // It respects the user's ACL. The user must be allowed SELECT to see a database, MEMORY USAGE to
 // see a key, LLEN or XLEN to see a length, and XINFO GROUPS to see consumer groups. The survey's
-// memory is bounded, and visiting a key does not count as an access for eviction.
+// memory is bounded. Visiting a key does not count as an access for eviction, and reads no cold
+// value.
 class KeySurvey {
  public:
   // REQUIRES: the user may run SCAN. SCAN lists all key names regardless of ACL key patterns, so
@@ -74,57 +32,42 @@ class KeySurvey {
 
   bool is_done() const;
   Instant began() const { return began_; }
-  // Visits up to about a hundred keys. REQUIRES: !is_done().
+  // Visits up to about a hundred keys or consumer groups. REQUIRES: !is_done().
   void advance(const kv::StateMachine& machine);
   // Returns the results so far. The sizes, lengths and consumer groups of the listed keys are
   // looked up again, so they are current.
   KeyReport report(const kv::StateMachine& machine, Instant now) const;
 
  private:
-  using Amount = KeyReport::Amount;
-  struct Tally {
-    Amount amount;
-    std::map<std::string, Amount, std::less<>> parts;
+  struct KeyName {
+    std::uint32_t database;
+    std::string key;
   };
-  struct Database {
-    std::uint32_t number = 0;
-    std::map<std::string, Tally, std::less<>> prefixes = {};
-  };
-  // The top keys so far by some measure (bytes or length), highest first.
-  struct Ranking {
-    struct Place {
-      std::uint64_t measure;
-      std::uint32_t database;
-      std::string key;
-    };
-    bool admits(std::uint64_t measure) const;
-    void add(std::uint64_t measure, std::uint32_t database, std::string_view key);
-    std::vector<Place> places;
-  };
+  using KeyRanking = Ranking<KeyName, KeyReport::kRowsMax>;
   struct Cursor {
     std::uint16_t slot = 0;
     std::size_t database = 0;  // index in databases_
     std::uint64_t position = 0;
   };
 
-  void visit(Database& database, const kv::Entry& entry);
-  void count_prefix(Database& database, std::string_view key, const Amount& amount);
-  void report_prefixes(KeyReport& report) const;
-  std::vector<KeyReport::Key> look_up(const kv::StateMachine& machine, const Ranking& ranking,
-                                      std::string_view type) const;
+  void visit_keys(const kv::StateMachine& machine);
+  void visit(std::uint32_t database, const kv::Entry& entry);
+  void rank(std::uint32_t database, const kv::Entry& entry);
+  static std::vector<KeyReport::Key> look_up(const kv::StateMachine& machine,
+                                             const KeyRanking& ranking, bool is_of_lists);
 
   kv::User user_;
   Instant began_;
-  std::vector<Database> databases_;
+  std::vector<std::uint32_t> databases_;
   Cursor cursor_;
   std::uint64_t keys_expected_ = 0;
-  std::uint64_t keys_visited_ = 0;
+  std::uint64_t keys_visited_ = 0;  // in the first pass
   bool is_restricted_ = false;
-  std::size_t prefix_count_ = 0;  // in all databases
-  Amount untallied_;              // keys whose prefix has no tally because of kTalliesMax
-  Ranking largest_;
-  Ranking lists_;
-  Ranking streams_;
+  PrefixTally prefixes_;
+  std::optional<KeyReport::Prefixes> estimate_;  // the result of the first pass, if there are two
+  KeyRanking largest_;
+  KeyRanking lists_;
+  StreamSurvey streams_;
 };
 
 // Whether the user may run the command. `words` need not include all its arguments.

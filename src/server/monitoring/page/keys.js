@@ -33,7 +33,8 @@ function streamRows(stream) {
   const more = (stream.group_count ?? 0) - groups.length;
   const blanks = (cells) => Array.from({length: cells}, () => element("td"));
   return [
-    element("tr", "", nameCell(stream.key, stream.database), numberCell(count(stream.length)), ...blanks(3)),
+    element("tr", "", nameCell(stream.key, stream.database), numberCell(count(stream.length)),
+        stream.cold ? numberCell("cold", "muted") : element("td"), ...blanks(2)),
     ...groups.map((group) => element("tr", "part", nameCell(group.name), ...blanks(1),
         numberCell(count(group.lag)), numberCell(count(group.pending)),
         numberCell(count(group.consumers), "wide"))),
@@ -50,7 +51,8 @@ const kKeyTables = {
 };
 
 function surveyText(report) {
-  const limit = report.restricted ? " Keys that this user may not see are left out." : "";
+  const limit = (report.restricted ? " Keys that this user may not see are left out." : "") +
+      (report.streams.some((stream) => stream.cold) ? " The groups of cold streams are on the disk, and are not read." : "");
   if (report.share < 1) {
     return `The node has looked at ${Math.floor(report.share * 100)} % of its keys so far, so larger ones may be missing.${limit}`;
   }
