@@ -129,6 +129,10 @@ void start_logging(const Options& options) {
 
 }  // namespace
 
+config::HostMemory host_memory() {
+  return {.machine_bytes = server::machine_memory(), .usable_bytes = server::usable_memory()};
+}
+
 void add_cluster_option(CLI::App& command, node::Options& options, const std::string& help) {
   const auto set = [&options](const std::string& text, Remarks&) {
     options.cluster = read_cluster(text);
@@ -156,7 +160,7 @@ Options ServerSettings::read_values() {
   config::follow_memory_limit(
       options_,
       [this](const std::string& name) { return settings_.source_of(name) != Source::kDefault; },
-      {.machine_bytes = server::machine_memory(), .usable_bytes = server::usable_memory()});
+      host_memory());
   take_members(members_, settings_, options_);
   if (instance_ != 0) become_instance(instance_, options_);
   if (instance_ > 1 && !server::cgroup_memory_limit() &&

@@ -7,10 +7,13 @@
 
 #include "cli/settings/addresses.hpp"
 #include "cli/settings/settings.hpp"
+#include "config/memory_limit.hpp"
 #include "node/core/options.hpp"
 #include "server/server.hpp"
 
 namespace holdfast::cli {
+
+config::HostMemory host_memory();
 
 // The settings of `holdfast server`. Errors are thrown as CLI::ValidationError.
 class ServerSettings {
@@ -36,6 +39,12 @@ class ServerSettings {
   Settings settings_;
 };
 
+// The values of a server's settings, and the raw texts of those that are given, by name.
+struct Configuration {
+  node::Options options;
+  std::map<std::string, std::string> texts;
+};
+
 // Reads a server's settings again. Only those that have changed in the files are applied, so a
 // SIGHUP from a program that rotates logs does not undo a CONFIG SET.
 class Reload {
@@ -52,9 +61,8 @@ class Reload {
   void report_new_warnings();
 
   ServerSettings& settings_;
-  node::Options options_;                     // the options last applied
-  std::map<std::string, std::string> texts_;  // the raw values behind `options_`, by name
-  std::set<std::string> warnings_;            // the warnings already logged
+  Configuration applied_;           // lacks the changes that wait for a restart
+  std::set<std::string> warnings_;  // the warnings already logged
 };
 
 // Examines the settings and the machine for `holdfast server --check`. Returns the exit code.
