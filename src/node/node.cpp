@@ -19,13 +19,6 @@ namespace {
 constexpr Duration kLeaderPatience = std::chrono::milliseconds(1);
 constexpr Duration kFollowerPatience = std::chrono::milliseconds(5);
 
-// Returns the user that a certificate with this common name stands for. A node that joins is a
-// client at first. Nodes are trusted with everything.
-std::optional<std::string> user_of(std::optional<std::string> name, const Options& options) {
-  if (name && certified_node(*name, options.cluster_name)) name = kv::kDefaultUser;
-  return name;
-}
-
 }  // namespace
 
 Node::Node(Options& options, Start start, Environment& environment)
@@ -56,8 +49,7 @@ void Node::start() {
 }
 
 Client* Node::accept(std::string address, ClientStream& stream,
-                     std::optional<std::string> certificate_name, Port port) {
-  certificate_name = user_of(std::move(certificate_name), node_.options);
+                     const std::optional<std::string>& certificate_name, Port port) {
   if (port == Port::kSentinel) {
     return sentinel_->clients().accept(node_.now(), std::move(address), stream, certificate_name);
   }
@@ -82,8 +74,7 @@ void Node::handshake_failed(const std::string& address) {
                  .via = "tls"});
 }
 
-HttpLogin Node::log_in(HttpUser visitor) {
-  visitor.certificate_name = user_of(std::move(visitor.certificate_name), node_.options);
+HttpLogin Node::log_in(const HttpUser& visitor) {
   return http_logins_.log_in(node_.now(), visitor);
 }
 

@@ -43,7 +43,7 @@ class Node final : public PeerEvents {
   // shown one. Returns null, and closes the stream, if the client is refused.
   // REQUIRES: the options have that port.
   Client* accept(std::string address, ClientStream& stream,
-                 std::optional<std::string> certificate_name = {}, Port port = Port::kData);
+                 const std::optional<std::string>& certificate_name = {}, Port port = Port::kData);
   // The TLS handshake of a client has failed, for example because of its certificate.
   void handshake_failed(const std::string& address);
 
@@ -101,7 +101,7 @@ class Node final : public PeerEvents {
 
   // For the HTTP port.
   Sample sample() { return health_.sample(clients_); }
-  HttpLogin log_in(HttpUser visitor);
+  HttpLogin log_in(const HttpUser& visitor);
   const frontend::SlowLog& slowlog() const { return shared_.statistics.slowlog; }
   // Changes settings that can change while the node runs.
   void change_options(const config::Change& change);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
@@ -23,11 +24,14 @@ class AuditFile {
   // Opens or creates the file, unless the open one is still at the path. If that fails, a file that
   // was only renamed stays in use.
   [[nodiscard]] Result follow_path();
-  // REQUIRES for these two: the last follow_path() has succeeded.
+  // REQUIRES for these three: the last follow_path() has succeeded.
   [[nodiscard]] Result append(std::string_view line);
   [[nodiscard]] Result sync();
+  // The free bytes of the file's disk, without a reserve for administrative lines.
+  std::uint64_t spare_bytes() const;
 
  private:
+  Result write_all(std::string_view line);
   std::unexpected<std::string> error(std::string_view action) const;
   int fd() const { return file_ ? file_->get() : -1; }
   bool ends_inside_line() const;
@@ -35,6 +39,7 @@ class AuditFile {
   std::string path_;
   std::optional<storage::Descriptor> file_;
   bool may_be_torn_ = false;  // a crash or a failed write may have left a part of a line
+  bool is_journal_ = false;
 };
 
 }  // namespace holdfast::server

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <mutex>
@@ -50,8 +51,9 @@ class AuditThread::Writer {
 
  private:
   using Clock = std::chrono::steady_clock;
+  using Line = node::AuditQueue::Line;
   struct Batch {
-    std::vector<node::AuditQueue::Line> lines;
+    std::vector<Line> lines;
     health::AuditFacts before;
     node::AuditStamp stamp;
   };
@@ -59,19 +61,24 @@ class AuditThread::Writer {
   // The thread also wakes without lines, to let go of a rotated file and to retry after a failure.
   void step() {
     std::unique_lock lock(mutex_);
-    const Batch batch{queue_.take(), facts_, stamp_};
+    Batch batch{queue_.take(), facts_, stamp_};
     writing_since_ = Clock::now();
     lock.unlock();
-    const health::AuditFacts result = write(batch);
+    const health::AuditFacts result = write(std::move(batch));
     lock.lock();
     writing_since_.reset();
     facts_ = {facts_.lost_lines + result.lost_lines, result.trouble};
   }
 
   // Returns the losses of this batch.
-  health::AuditFacts write(const Batch& batch) {
+  health::AuditFacts write(Batch batch) {
+    const std::size_t lines = batch.lines.size();
     AuditFile::Result result = file_.follow_path();
-    if (result && batch.before.lost_lines > announced_losses_) result = announce_losses(batch);
+    const bool has_room = !result || keep_reserve(batch.lines);
+    // A flood must not use up the reserve by the lines that count its losses.
+    const bool may_announce = has_room || !std::ranges::all_of(batch.lines, &Line::is_routine);
+    if (result && may_announce && batch.before.lost_lines > announced_losses_)
+      result = announce_losses(batch);
     std::size_t written = 0;
     while (result && written < batch.lines.size()) {
       result = file_.append(batch.lines[written].text);
@@ -81,13 +88,29 @@ class AuditThread::Writer {
       result = std::move(synced);
       written = 0;
     }
-    if (result) return {};
+    if (result && has_room) return {};
+    if (result) {
+      result = std::unexpected(
+          "the disk of the file (--audit-log) is nearly full, so it gets only the commands of "
+          "administrators");
+    }
     if (batch.before.trouble.empty())
       spdlog::error("{}. The node goes on, and counts the lost lines", result.error());
     for (const auto& [text, is_routine] : std::span(batch.lines).subspan(written)) {
       if (!is_routine) log_lost_audit_line(text);
     }
-    return {batch.lines.size() - written, result.error()};
+    return {lines - written, result.error()};
+  }
+
+  // Drops the routine lines that would go into the disk's reserve. Returns whether room is left.
+  bool keep_reserve(std::vector<Line>& lines) const {
+    std::uint64_t spare = file_.spare_bytes();
+    std::erase_if(lines, [&spare](const Line& line) {
+      const bool is_dropped = line.is_routine && spare == 0;
+      spare -= std::min<std::uint64_t>(spare, line.text.size());
+      return is_dropped;
+    });
+    return spare > 0;
   }
 
   AuditFile::Result announce_losses(const Batch& batch) {

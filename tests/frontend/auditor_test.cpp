@@ -21,8 +21,8 @@ TEST(Auditor, AdministrativeCommand_IsAuditedOrKnownToBeHarmless) {
   // These change no users, settings, functions, members or slots, and neither drop nor hand out
   // all data.
   constexpr std::string_view kHarmless =
-      " acl|dryrun acl|getuser acl|list acl|load acl|log acl|save acl|users bgrewriteaof bgsave "
-      "client|kill client|list client|no-evict client|pause client|unblock client|unpause "
+      " acl|dryrun acl|load acl|save acl|users bgrewriteaof bgsave client|list client|no-evict "
+      "client|unblock client|unpause "
       "cluster|replicas config|get config|resetstat config|rewrite debug "
       "debug|set-active-expire debug|sleep feed|list ft._aliasaddifnx ft._aliasdelifx "
       "ft._alterifnx ft._createifnx ft._dropindexifx ft.aliasadd ft.aliasdel ft.aliasupdate "

@@ -4,6 +4,7 @@ import json
 import os
 import resource
 import shutil
+import socket
 import subprocess
 
 import pytest
@@ -101,6 +102,40 @@ def test_DiskIsFullAtTheStart_TheNodeServesAndCreatesTheFileLater(cluster, tmp_p
     (disk / "filler").unlink()
     lines = wait_until("the file", lambda: lines_of(disk / "audit.log"))
     assert [(line["event"], line["count"]) for line in lines] == [("lost", 1)]
+
+
+def test_DiskIsNearlyFull_ItsRestIsKeptForAdministrators(cluster, tmp_path, cleanup):
+    disk = tmp_path / "disk"
+    disk.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "none", disk], capture_output=True).returncode:
+        pytest.skip("this user can't mount a file system")
+    cleanup.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
+    (disk / "filler").write_bytes(b"x" * 40_000)
+    cluster[1].options.append(f"--audit-log={disk}/audit.log")
+    cluster.start()
+    admin = cluster[1].connect()
+    admin.must("ACL", "SETUSER", "app", "on", ">pass", "+@all", "-@dangerous")
+    application = cluster[1].connect(username="app", password="pass")
+    application.do_all([["FUNCTION", "DELETE", number] for number in range(300)] + ["FLUSHALL"] * 300)
+    wait_until("the doctor reports it", lambda: is_reported(cluster))
+    admin.must("FLUSHALL")
+    wait_until("the flush", lambda: lines_of(disk / "audit.log")[-1]["user"] == "default")
+    assert [line["event"] for line in lines_of(disk / "audit.log")[-2:]] == ["lost", "flush"]
+
+
+@pytest.mark.parametrize("prefix", ["", "<6>"], ids=["socket", "journal"])
+def test_StandardOutputIsASocket_GetsTheLines(holdfast, cluster, cleanup, prefix):
+    reader, output = map(cleanup.enter_context, socket.socketpair())
+    status = os.fstat(output.fileno())
+    journal = {"JOURNAL_STREAM": f"{status.st_dev}:{status.st_ino}"} if prefix else {}
+    cluster[1].launch([holdfast, "server", *cluster[1].flags("--audit-log=/dev/stdout")], stdout=output,
+                      env={**holdfast.environment(), **journal})
+    output.close()
+    cluster[1].await_answer("FLUSHALL")
+    assert cluster[1].stop() == 0
+    lines = reader.makefile().readlines()
+    assert all(line.startswith(prefix + "{") for line in lines)
+    assert {json.loads(line.removeprefix(prefix))["event"] for line in lines} == {"start", "flush", "stop"}
 
 
 def test_PaddingOverflowsTheQueue_TheNodesLogHasTheRest(cluster):

@@ -38,10 +38,12 @@ def story(shape, **fields):
 def test_AdministrativeCommands_GetOneLineEachAlsoIfDenied(shape):
     commands = {"FLUSHALL": [], "FLUSHDB": ["ASYNC"], "SWAPDB": [1, 2], "ACL SETUSER": ["eve"], "ACL DELUSER": ["eve"],
                 "CONFIG SET": ["notify-keyspace-events", "KEA"], "FUNCTION LOAD": [LIBRARY], "FUNCTION FLUSH": [],
-                "FEED CREATE": ["{a}feed", "{a}:"], "MONITOR": []}
-    for name, rules, outcome in ("ann", [], "ok"), ("bob", ["-@all", "+client"], "denied"):
+                "FEED CREATE": ["{a}feed", "{a}:"], "FEED DROP": ["{a}feed"], "ACL LIST": [], "ACL GETUSER": ["ann"],
+                "ACL LOG": ["RESET"], "CLIENT KILL": ["NAME", "nobody"], "CLIENT PAUSE": [0], "MONITOR": []}
+    for name, rules, outcome in ("ann", [], "ok"), ("bob", ["-@all", "+client|info"], "denied"):
         client, who = log_in(shape, name, *rules)
-        client.do_all(["SET a 1", "GET a", *([*command.split(), *rest] for command, rest in commands.items())])
+        client.do_all(["SET a 1", "GET a", "ACL LOG 1",
+                       *([*command.split(), *rest] for command, rest in commands.items())])
         assert story(shape, **who) == ["AUTH ok", *(f"{command} {outcome}" for command in commands)]
     assert shape.audit.lines(arguments=["tools"], node=shape.entry.id, shard=2 if shape.has_shards else 1)
     assert shape.audit.lines(user="bob", command="ACL SETUSER", arguments=["eve"])
@@ -92,7 +94,8 @@ def test_SecretsInAllPlaces_ReachNeitherLog(shape):
     digest = hashlib.sha256(SECRET.encode()).hexdigest()
     client.do_all([
         f"AUTH {SECRET} ann", f"HELLO 2 AUTH {SECRET} ann", f"ACL SETUSER bob {SECRET}", f"ACL SETUSER bob #{digest}",
-        f"ACL SETUSER >{SECRET}", f"ACL SETUSER bob (>{SECRET})", ["ACL", "SETUSER", f"bob on >{SECRET}"],
+        f"ACL SETUSER >{SECRET}", f"ACL DELUSER >{SECRET}", ["ACL", "DELUSER", f"bob >{SECRET}"],
+        f"ACL SETUSER bob (>{SECRET})", ["ACL", "SETUSER", f"bob on >{SECRET}"],
         f"CONFIG SET requirepass {SECRET}", f"CONFIG SET requirepas {SECRET}", f"CONFIG SET {SECRET} requirepass",
         f"FLUSHALL {SECRET}", ["FUNCTION", "LOAD", LIBRARY], f"FUNCTION RESTORE {SECRET}", f"PSYNC {SECRET} 0",
         ["EVAL", f"redis.call('FLUSHDB', '{SECRET}')", 0], f"IMPORT BEGIN redis://:{SECRET}@127.0.0.1:1"])
@@ -136,6 +139,48 @@ def test_FloodAndThenShutdown_HideNothing(shape):
     assert shape.audit.lines(event="stop")
 
 
+def test_ApplicationVariesAndPadsItsCommands_GetsFewLinesAndHidesNone(shape):
+    other, who = log_in(shape, "bob", "-@dangerous")
+    client, _ = log_in(shape, "ann", "-@dangerous", db=shape.whole_db)
+    client.must("FEED", "CREATE", "feed", "prefix", *["MAXLEN", 9] * 1000)
+    for number in range(20):
+        client.do_all([["FEED", "CREATE", f"{number}:{feed}", b"\xff" * 300] for feed in range(3)])
+        client.must_all(["MULTI", *(["FUNCTION", "LOAD", LIBRARY.replace("tools", name).replace("wipe", name)]
+                                    for name in (f"l{number}_{part}" for part in range(20))), "EXEC"])
+    other.must("SCRIPT", "FLUSH")
+    assert story(shape, **who) == ["AUTH ok", "SCRIPT FLUSH ok"]
+    assert len(str(shape.audit.lines(user="ann"))) < 100_000 and not shape.audit.lines(part=2)
+
+
+def test_FeedIsCreatedAgain_OnlyARenewalHasNoLine(shape):
+    client, who = log_in(shape, "ann", "-@dangerous")
+    create = "FEED CREATE {a}feed {a}:"
+    for command in create, create, "FEED DROP {a}feed", create:
+        client.must(*command.split())
+    assert story(shape, **who) == ["AUTH ok", "FEED CREATE ok", "FEED DROP ok", "FEED CREATE ok"]
+
+
+def test_NamesLookLikeRules_AreShownOrRefused(shape):
+    client = shape.connect()
+    for name in "#night-shift", "!ops", "a>b":
+        client.must_all([["ACL", "SETUSER", name, "on"], ["ACL", "DELUSER", "no such", name]])
+        shape.audit.wait(command="ACL SETUSER", arguments=[name, "on"])
+        shape.audit.wait(command="ACL DELUSER", arguments=["no such", name])
+    for name in ">ann", "<ann", "#" + "0" * 64, "!" + "f" * 64:
+        assert "looks like a password" in client.do("ACL", "SETUSER", name, "on")
+
+
+@not_in("sharded", "moving", reason="this port is the same with shards")
+@started_with("--sentinel-password=of-the-sentinel", password=SECRET, listeners=["sentinel"])
+def test_LoginsAtTheSentinelPort_NameOnlyRealUsers(shape):
+    client = shape.connect(port=shape.entry.ports["sentinel"], password=None)
+    client.must_all(["AUTH of-the-sentinel", f"AUTH {SECRET}", "HELLO 2 AUTH default of-the-sentinel"])
+    address = re.search(r" addr=(\S+)", client.must("CLIENT", "INFO"))[1]
+    shape.audit.settle()
+    assert [(line["user"], line["via"]) for line in shape.audit.lines(address=address)] == [
+        (None, "sentinel-password"), ("default", "sentinel"), (None, "sentinel-password")]
+
+
 @not_in("sharded", "moving", reason="these ports are the same with shards")
 @started_with(password=SECRET, listeners=["http", "sentinel", "replica"])
 def test_LoginsAtOtherPorts_AreRecorded(shape):
@@ -161,6 +206,8 @@ def test_CertificatesReloadAndRescue_AreRecorded(holdfast, tmp_path):
     audit = Audit(cluster, tmp_path)
     with cluster:
         audit.wait(via="certificate", user="default", outcome="ok")
+        cluster[1].ask("PING", ssl_certfile=tmp_path / "certs/node-1.crt", ssl_keyfile=tmp_path / "certs/node-1.key")
+        audit.wait(via="certificate", user="default", arguments=["node-1"])
         cluster[1].ask("PING", ssl_certfile=tmp_path / "foreign/client.crt",
                        ssl_keyfile=tmp_path / "foreign/client.key")
         audit.wait(via="tls", outcome="denied")

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
+
 #include "node/audit/audit_lines.hpp"
 #include "node/empty_node.hpp"
 
@@ -22,6 +24,11 @@ TEST(AuditLines, NameWithAnyBytes_StaysOneString) {
                            R"("event":"login","outcome":"ok","user":"\"\\\\x0a\\xff\u2028",)"
                            R"("address":"a:1","command":"AUTH"})"
                            "\n"));
+}
+
+TEST(AuditLines, NameLooksLikeAnEscape_DiffersFromTheNameWithThatByte) {
+  EXPECT_NE(audit_lines(audited_login("\\xff", "a:1"), {}),
+            audit_lines(audited_login("\xff", "a:1"), {}));
 }
 
 TEST(AuditQueue, FloodsHaveFilledIt_OtherUsersAndCommandsStillFit) {
@@ -53,6 +60,48 @@ TEST(Audit, LoginsFromManyHosts_TakeFewLinesAndAreAllCountedAfterAMinute) {
   EXPECT_EQ(logins, 10'001U);
   EXPECT_LT(entries.size(), 2200U);
   EXPECT_EQ(audit.next_deadline(), Instant::max());
+}
+
+// Records 100,000 entries in one minute, and returns the size of their lines and sums.
+std::size_t bytes_of_flood(const std::function<frontend::AuditEntry(int)>& entry_of) {
+  constexpr int kEntries = 100'000;
+  EmptyNode node;
+  node.options.audit_log = "file";
+  Audit audit(node.context);
+  for (int n = 0; n < kEntries; ++n) audit.record(entry_of(n));
+  audit.end_turn(audit.next_deadline());
+  std::size_t bytes = 0;
+  std::uint64_t counted = 0;
+  for (const frontend::AuditEntry& entry : node.environment.audited) {
+    counted += entry.count;
+    for (const std::string& line : audit_lines(entry, {})) bytes += line.size();
+  }
+  EXPECT_EQ(counted, std::uint64_t{kEntries});
+  return bytes;
+}
+
+TEST(Audit, ApplicationVariesItsArguments_TakesLittleRoom) {
+  for (const std::size_t size : {0U, 250U, 10'000U}) {
+    const auto entry_of = [&](int n) -> frontend::AuditEntry {
+      return {.event = kv::AuditEvent::kFetch,
+              .user = "ann",
+              .address = "a:1",
+              .command = "feed|create",
+              .arguments = {std::to_string(n / 2) + std::string(size, '\xff')},
+              .is_unprivileged = true};
+    };
+    EXPECT_LT(bytes_of_flood(entry_of), 100'000U) << size;
+  }
+}
+
+TEST(Audit, StrangerTriesManyNamesFromManyHosts_TakesTheRoomOfOneUser) {
+  const auto entry_of = [](int n) {
+    frontend::AuditEntry entry =
+        audited_login(fmt::format("user{}", n % 100), fmt::format("h{}:1", n / 200));
+    entry.outcome = kv::AuditOutcome::kDenied;
+    return entry;
+  };
+  EXPECT_LT(bytes_of_flood(entry_of), 400'000U);
 }
 
 }  // namespace

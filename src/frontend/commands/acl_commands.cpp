@@ -66,6 +66,8 @@ std::optional<Reply> submit_acl_setuser(LocalCall& call, std::uint64_t request) 
   if (name.find_first_of(std::string_view(" \t\n\v\f\r\0", 7)) != std::string_view::npos) {
     return Reply::error("ERR Usernames can't contain spaces or null characters");
   }
+  if (looks_like_password(name) && !name_if_known(name, call.services))
+    return Reply::error("ERR the user's name looks like a password; the name must come first");
   const std::uint64_t bytes_max = config::memory_limits(call.settings).request_bytes_max;
   if (bytes_max != 0 && kv::memory_of_rules(call.args.subspan(3)) > bytes_max) {
     return Reply::error("ERR these rules need more than " + std::to_string(bytes_max) +
@@ -230,14 +232,17 @@ constexpr LocalCommand kAclTable[] = {
     {.spec = {.name = "acl|genpass", .arity = -2, .since = "6.0.0", .syntax = "[bits]",
      .summary = "Makes up a password of random hexadecimal digits."}, .run = do_acl_genpass,
      .at_once = AtOnce::kUnaffected},
-    {.spec = {.name = "acl|getuser", .arity = 3, .flags = kAdmin, .since = "6.0.0",
+    {.spec = {.name = "acl|getuser", .arity = 3, .flags = kAdmin, .audit = audit::kFetch,
+     .since = "6.0.0",
      .syntax = "username", .summary = "Shows what one user may do."}, .run = do_acl_getuser},
     help_of("acl|help", group::kServer, "6.0.0"),
-    {.spec = {.name = "acl|list", .arity = 2, .flags = kAdmin, .since = "6.0.0",
+    {.spec = {.name = "acl|list", .arity = 2, .flags = kAdmin, .audit = audit::kFetch,
+     .since = "6.0.0",
      .summary = "Describes all users by the rules that make them."}, .run = do_acl_list},
     {.spec = {.name = "acl|load", .arity = 2, .flags = kAdmin, .since = "6.0.0",
      .summary = "Refused: users are replicated data, and there is no file."}, .run = do_acl_load},
-    {.spec = {.name = "acl|log", .arity = -2, .flags = kAdmin, .since = "6.0.0",
+    {.spec = {.name = "acl|log", .arity = -2, .flags = kAdmin,
+     .audit = audit::kUsers.only_with("reset"), .since = "6.0.0",
      .syntax = "[count | RESET]",
      .summary = "Lists what clients of this node were not allowed to do."}, .run = do_acl_log},
     {.spec = {.name = "acl|save", .arity = 2, .flags = kAdmin, .since = "6.0.0",

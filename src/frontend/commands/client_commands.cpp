@@ -506,7 +506,8 @@ constexpr LocalCommand kClientTable[] = {
      .summary = "Keeps the client's reads from counting as uses of the keys in a cache."},
      .run = do_client_on_off<&ClientState::is_no_touch>,
      .at_once = AtOnce::kOfConnection, .is_at_sentinel = true},
-    {.spec = {.name = "client|pause", .arity = -3, .flags = kAdmin, .since = "3.0.0",
+    {.spec = {.name = "client|pause", .arity = -3, .flags = kAdmin, .audit = audit::kClients,
+     .since = "3.0.0",
      .syntax = "timeout [WRITE | ALL]", .summary = "Suspends the commands of this node's clients."},
      .run = do_client_pause},
     {.spec = {.name = "client|reply", .arity = 3, .since = "3.2.0", .syntax = "ON | OFF | SKIP",
@@ -526,7 +527,8 @@ constexpr LocalCommand kClientTable[] = {
     {.spec = {.name = "client|unpause", .arity = 2, .flags = kAdmin, .since = "6.2.0",
      .summary = "Ends CLIENT PAUSE early."}, .run = do_client_unpause,
      .kind = Kind::kNeverPaused},
-    {.spec = {.name = "client|kill", .arity = -3, .flags = kAdmin, .since = "2.4.0",
+    {.spec = {.name = "client|kill", .arity = -3, .flags = kAdmin, .audit = audit::kClients,
+     .since = "2.4.0",
      .syntax = "address | [ID id ...] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ADDR address] "
          "[LADDR address] [USER username] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS "
          "flags] [LIB-NAME name] [LIB-VER version] [DB db] [CAPA capa] [IP ip] [SKIPME <YES | NO>]",

@@ -216,6 +216,8 @@ Reply do_config_rewrite(LocalCall& call) {
 
 // Redis has its password among the settings, so operators may try to set it there.
 bool is_secret_of_setting(kv::Args args, std::size_t at) {
+  const bool is_name = at % 2 == 0 && config::find_setting(args[at]) != nullptr;
+  if (is_name) return false;
   const config::Setting* row = config::find_setting(args[at - 1]);
   return row != nullptr
              ? row->secret != config::Secret::kNo

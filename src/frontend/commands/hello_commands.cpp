@@ -13,8 +13,8 @@ namespace {
 // Somebody who guesses passwords must wait longer each time, and connect again after a few
 // attempts. The log does not name an unknown user, because that may be a password.
 Reply wrong_password(LocalCall& call, std::string_view user) {
-  const bool is_known = find_user(user, call.settings, call.services).has_value();
-  call.services.audit.report_wrong_password(call.client.address, is_known ? user : "");
+  call.services.audit.report_wrong_password(call.client.address,
+                                            name_if_known(user, call.services).value_or(""));
   call.services.shared.login_delays.add_wrong_password(call.now, call.client.address);
   Statistics& statistics = call.services.shared.statistics;
   statistics.acl_log.add({.reason = "auth",

@@ -3,13 +3,25 @@
 #include <fmt/ranges.h>
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <array>
+#include <cctype>
 
 #include "base/check.hpp"
+#include "config/node_names.hpp"
 #include "frontend/core/text.hpp"
 #include "kv/state/declarations.hpp"
 
 namespace holdfast::frontend {
+namespace {
+
+// Returns the user that a certificate with this common name stands for. A node that joins is a
+// client at first. Nodes are trusted with everything.
+std::string user_of_certificate(const std::string& name, const Settings& settings) {
+  return config::certified_node(name, settings.cluster_name) ? std::string(kv::kDefaultUser) : name;
+}
+
+}  // namespace
 
 std::string password_hash(std::string_view password) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
@@ -69,9 +81,10 @@ bool would_log_in_again(const ClientState& client, const Settings& settings,
 }
 
 void log_in_at_first(ClientState& client, const Settings& settings, const NodeServices& services) {
-  if (const auto& name = client.certificate_user) {
-    const auto certified = find_user(*name, settings, services);
-    if (certified && certified->is_on()) return log_in(client, *name, std::nullopt, services);
+  if (client.certificate_user) {
+    const std::string name = user_of_certificate(*client.certificate_user, settings);
+    const auto certified = find_user(name, settings, services);
+    if (certified && certified->is_on()) return log_in(client, name, std::nullopt, services);
   }
   const auto user = find_user(kv::kDefaultUser, settings, services);
   log_in(client, kv::kDefaultUser, "", services);
@@ -114,17 +127,28 @@ std::optional<std::string> name_if_known(std::string_view name, const NodeServic
   return std::string(name);
 }
 
+bool looks_like_password(std::string_view word) {
+  constexpr std::size_t kHashDigits = 64;
+  const auto is_hex = [](unsigned char c) { return std::isxdigit(c) != 0; };
+  if (word.find_first_of("><") == 0) return true;
+  return word.find_first_of("#!") == 0 && word.size() == 1 + kHashDigits &&
+         std::ranges::all_of(word.substr(1), is_hex);
+}
+
 void audit_certificate(const ClientState& client, const Settings& settings,
                        const NodeServices& services) {
   if (!client.certificate_user) return;
   const DataPort data = services.is_sentinel() ? *services.data : DataPort{settings, services};
-  const auto user = find_user(*client.certificate_user, data.settings, data.services);
-  services.audit.record(
-      {.event = kv::AuditEvent::kLogin,
-       .outcome = user && user->is_on() ? kv::AuditOutcome::kOk : kv::AuditOutcome::kDenied,
-       .user = client.certificate_user,
-       .address = client.address,
-       .via = "certificate"});
+  const std::string name = user_of_certificate(*client.certificate_user, settings);
+  const auto user = find_user(name, data.settings, data.services);
+  AuditEntry entry{
+      .event = kv::AuditEvent::kLogin,
+      .outcome = user && user->is_on() ? kv::AuditOutcome::kOk : kv::AuditOutcome::kDenied,
+      .user = name,
+      .address = client.address,
+      .via = "certificate"};
+  if (name != *client.certificate_user) entry.arguments = {*client.certificate_user};
+  services.audit.record(entry);
 }
 
 }  // namespace holdfast::frontend

@@ -64,7 +64,11 @@ std::optional<std::string> name_at_sentinel(const ClientState& client, const Dat
 // Returns the name if the data port has such a user. Any other name may be a password in the wrong
 // place, and must not be logged.
 std::optional<std::string> name_if_known(std::string_view name, const NodeServices& services);
-// If the client has shown a certificate, records whether its user may log in.
+// Whether the word is a valid rule of ACL SETUSER with a password or its hash. No new user may have
+// such a name, so the logs can hide these words and still show all names.
+bool looks_like_password(std::string_view word);
+// If the client has shown a certificate, records whether its user may log in. The line for a node's
+// certificate has the node's name as its argument.
 void audit_certificate(const ClientState& client, const Settings& settings,
                        const NodeServices& services);
 

@@ -1,11 +1,12 @@
 #include "frontend/requests/auditor.hpp"
 
+#include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <ranges>
 #include <utility>
 
 #include "config/setting.hpp"
-#include "frontend/core/login.hpp"
 #include "frontend/core/text.hpp"
 #include "kv/core/common_replies.hpp"
 #include "resp/errors.hpp"
@@ -16,6 +17,8 @@ namespace {
 using kv::AuditEvent;
 using kv::AuditOutcome;
 
+constexpr std::size_t kNoPosition = std::string_view::npos;
+
 // Holdfast lacks these commands, but whoever sends one has tried to fetch all data.
 constexpr kv::Command kReplicationCommands[] = {{.name = "sync", .audit = kv::audit::kFetchChunk},
                                                 {.name = "psync", .audit = kv::audit::kFetchChunk}};
@@ -23,6 +26,8 @@ constexpr kv::Command kReplicationCommands[] = {{.name = "sync", .audit = kv::au
 const kv::Command* audited_row(const ClientCall& call) {
   if (const kv::Command* row = call.local != nullptr ? &call.local->spec : call.row) {
     if (row->is_dangerous != nullptr && !row->is_dangerous(call.args)) return nullptr;
+    const std::string_view last_word = row->audit.last_word;
+    if (!last_word.empty() && !same_word(call.args.back(), last_word)) return nullptr;
     return row->audit || (row->has(kv::flag::kRunsScript) && row->is_write()) ? row : nullptr;
   }
   for (const kv::Command& row : kReplicationCommands) {
@@ -35,21 +40,30 @@ std::size_t first_argument_of(const kv::Command& row) {
   return row.is_subcommand() ? 2 : 1;
 }
 
+// A password may stand in place of a user, also behind a name that has lost its quotes.
+bool is_password_for_name(std::string_view word, const NodeServices& services) {
+  const auto is_password = [](auto part) { return looks_like_password(std::string_view(part)); };
+  return std::ranges::any_of(std::views::split(word, ' '), is_password) &&
+         !name_if_known(word, services);
+}
+
 // Besides the secrets that the row knows, a password may stand in place of a user, or in a URL.
-bool may_be_secret(const kv::Command& row, kv::Args args, std::size_t at) {
-  return (row.is_secret != nullptr && row.is_secret(args, at)) ||
-         (row.audit.event == AuditEvent::kUsers && args[at].find_first_of("><#!") == 0) ||
-         (row.audit.event == AuditEvent::kImport &&
-          (args[at].contains('@') || args[at].contains('?')));
+bool may_be_secret(const kv::Command& row, kv::Args args, std::size_t at,
+                   const NodeServices& services) {
+  if (row.is_secret != nullptr && row.is_secret(args, at)) return true;
+  if (row.audit.event == AuditEvent::kImport) return args[at].find_first_of("@?") != kNoPosition;
+  return row.name.starts_with("acl|") && is_password_for_name(args[at], services);
 }
 
 // An ACL selector is split into its rules, so that padding can't push one past the length limit.
-std::vector<std::string> audited_arguments(const kv::Command& row, kv::Args args) {
+std::vector<std::string> audited_arguments(const kv::Command& row, kv::Args args,
+                                           const NodeServices& services) {
+  const bool has_rules = row.name == "acl|setuser";
   std::vector<std::string> shown;
   for (std::size_t at = first_argument_of(row); at < args.size(); ++at) {
-    if (may_be_secret(row, args, at)) {
+    if (may_be_secret(row, args, at, services)) {
       shown.emplace_back(kv::kRedacted);
-    } else if (row.audit.event == AuditEvent::kUsers && args[at].contains(' ')) {
+    } else if (has_rules && args[at].contains(' ')) {
       for (const auto rule : std::views::split(args[at], ' ')) {
         if (!rule.empty()) shown.emplace_back(rule.begin(), rule.end());
       }
@@ -62,14 +76,25 @@ std::vector<std::string> audited_arguments(const kv::Command& row, kv::Args args
 
 // A malformed command may have a secret anywhere. So a refused one shows only its first argument,
 // and only if the command needs that argument and it looks like a name.
-std::vector<std::string> audited_subject(const kv::Command& row, kv::Args args) {
+std::vector<std::string> audited_subject(const kv::Command& row, kv::Args args,
+                                         const NodeServices& services) {
   const std::size_t at = first_argument_of(row);
   if (!row.accepts(args.size()) || std::cmp_less_equal(std::abs(row.arity), at)) return {};
-  const bool is_name = row.audit.event == AuditEvent::kSettings
-                           ? config::find_setting(args[at]) != nullptr
-                           : args[at].find_first_of(" \t\r\n>") == std::string_view::npos;
-  if (!is_name || may_be_secret(row, args, at)) return {};
+  const bool is_name =
+      row.audit.event == AuditEvent::kSettings
+          ? config::find_setting(args[at]) != nullptr
+          : args[at].find_first_of(" \t\r\n>") == kNoPosition || name_if_known(args[at], services);
+  if (!is_name || may_be_secret(row, args, at, services)) return {};
   return {std::string(args[at])};
+}
+
+// No command of an application needs more arguments, so padding must not earn it further lines.
+void drop_padding(std::vector<std::string>& arguments) {
+  constexpr std::size_t kArgumentsMax = 12;
+  if (arguments.size() <= kArgumentsMax) return;
+  const std::size_t dropped = arguments.size() - kArgumentsMax;
+  arguments.resize(kArgumentsMax);
+  arguments.push_back("... (" + std::to_string(dropped) + " more)");
 }
 
 // The text of an error may quote arguments, so the log has only this class of it.
@@ -96,12 +121,17 @@ std::optional<Auditor::Attempt> Auditor::attempt_of(const ClientCall& call,
   Attempt attempt{row,
                   {.event = row->audit ? row->audit.event : AuditEvent::kScript,
                    .address = client_.address,
+                   .via = services_.is_sentinel() ? "sentinel" : "",
                    .command = row->name}};
   AuditEntry& entry = attempt.entry;
   if (entry.event == AuditEvent::kLogin) {
     const auto credentials = credentials_in(call.args);
     if (!credentials) return std::nullopt;
-    entry.user = name_if_known(credentials->user, services_);
+    if (is_accepted && is_password_of_sentinel(*credentials)) {
+      entry.via = "sentinel-password";
+    } else {
+      entry.user = name_if_known(credentials->user, services_);
+    }
   } else if (services_.is_sentinel()) {
     entry.user = name_at_sentinel(client_, *services_.data);
   } else if (client_.authenticated) {
@@ -109,10 +139,36 @@ std::optional<Auditor::Attempt> Auditor::attempt_of(const ClientCall& call,
   }
   if (entry.event == AuditEvent::kFlush || row->has(kv::flag::kReadsPrefix))
     entry.database = client_.database;
-  if (!row->audit || !row->audit.shows_arguments) return attempt;
-  attempt.subject = audited_subject(*row, call.args);
-  entry.arguments = is_accepted ? audited_arguments(*row, call.args) : attempt.subject;
+  if (!row->audit || entry.event == AuditEvent::kLogin) return attempt;
+  entry.is_unprivileged = !uses_administrative_right(*row, call.args);
+  if (!row->audit.shows_arguments) return attempt;
+  attempt.subject = audited_subject(*row, call.args, services_);
+  entry.arguments = is_accepted ? audited_arguments(*row, call.args, services_) : attempt.subject;
+  if (entry.is_unprivileged) drop_padding(entry.arguments);
   return attempt;
+}
+
+// The sentinel port's own password belongs to no user. REQUIRES: the login has succeeded.
+bool Auditor::is_password_of_sentinel(const Credentials& credentials) const {
+  if (!services_.is_sentinel()) return false;
+  const auto& login = client_.data_login;
+  return !login || login->first != credentials.user ||
+         login->second != password_hash(credentials.password);
+}
+
+// Whether the client may send this call although -@dangerous would forbid it. A call that any
+// application may send counts too if the client may change users, and so could get any right.
+bool Auditor::uses_administrative_right(const kv::Command& row, kv::Args args) const {
+  static constexpr std::array<std::string_view, 3> kSetUser{"acl", "setuser", "name"};
+  if (!client_.authenticated) return false;
+  if (!client_.is_restricted) return true;
+  const kv::User* user = services_.machine.users().find(client_.user);
+  if (user == nullptr || !row.accepts(args.size())) return false;
+  const bool is_dangerous =
+      row.is_dangerous != nullptr ||
+      (row.group != nullptr && (kv::categories_of(row) & kv::categories({"dangerous"})) != 0);
+  if (is_dangerous) return !user->check(row, args);
+  return !user->check(resolve(kSetUser).local->spec, kSetUser);
 }
 
 // Most held commands have not begun. But FT.DROPINDEX deletes its documents while it is held, and
@@ -211,6 +267,11 @@ void Auditor::report(const Attempt& attempt) {
     AuditEntry& last = transfers_[entry.command];
     if (last == success) return;
     if (entry == success) last = std::move(success);
+  }
+  // After FEED DROP, an equal FEED CREATE is no repetition.
+  if (entry.event == AuditEvent::kFlush) {
+    std::erase_if(transfers_,
+                  [](const auto& last) { return last.second.event == AuditEvent::kFetch; });
   }
   services_.audit.record(entry);
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "frontend/core/local_command.hpp"
+#include "frontend/core/login.hpp"
 #include "frontend/replies/reply_queue.hpp"
 
 namespace holdfast::frontend {
@@ -50,6 +51,8 @@ class Auditor {
   }
   // Returns nullopt if the call is not audited. Only an accepted call gets all its arguments.
   std::optional<Attempt> attempt_of(const ClientCall& call, bool is_accepted) const;
+  bool is_password_of_sentinel(const Credentials& credentials) const;
+  bool uses_administrative_right(const kv::Command& row, kv::Args args) const;
   bool has_several_steps(const Attempt& attempt) const;
   void add_part(const ClientCall& call, std::size_t position);
   void finish_request(std::uint64_t request, const kv::Reply& reply);

@@ -3,7 +3,7 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/time.hpp"
@@ -13,7 +13,8 @@ namespace holdfast::node {
 
 // Limits the routine entries of each minute, so that a flood can't fill the disk. The excess is
 // counted, and summed up when the minute ends. Each user has its own limit for each outcome, so a
-// flood hides no other user, and wrong passwords hide no successful login.
+// flood hides no other user. Anybody can fail to log in under any name, so all such attempts share
+// one limit, and hide nothing that a user does.
 class FloodLimit {
  public:
   // Returns false if the entry was only counted.
@@ -23,14 +24,15 @@ class FloodLimit {
   std::vector<frontend::AuditEntry> take_sums();
 
  private:
-  // The event, the command, AuditEntry::via and the host.
-  using Source = std::tuple<kv::AuditEvent, std::string_view, std::string_view, std::string>;
+  using Owner = std::pair<std::optional<std::string>, kv::AuditOutcome>;
   struct Account {
     std::uint64_t entries = 0;
-    std::map<Source, std::uint64_t> excess;
+    std::size_t weight = 0;  // of the admitted entries
+    // For each sum that may be written, the number of entries that were only counted.
+    std::map<frontend::AuditEntry, std::uint64_t> excess;
   };
 
-  std::map<std::pair<std::optional<std::string>, kv::AuditOutcome>, Account> accounts_;
+  std::map<Owner, Account> accounts_;
   Instant minute_ends_at_ = Instant::max();
 };
 

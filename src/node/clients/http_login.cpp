@@ -25,7 +25,7 @@ HttpLogin HttpLogins::log_in(Instant now, const HttpUser& visitor) {
     check_password(now, visitor, client);
   } else {
     frontend::log_in_at_first(client, settings_, services_);
-    login.is_certified = client.certificate_user == client.user;
+    login.is_certified = !client.password_hash;
   }
   login.name = client.user;
   if (client.authenticated) login.user = frontend::find_user(client.user, settings_, services_);
