@@ -6,6 +6,7 @@
 #include <list>
 
 #include "base/version.hpp"
+#include "kv/core/request_limits.hpp"
 #include "sim/talk.hpp"
 
 namespace holdfast::sim {
@@ -100,6 +101,42 @@ void AnyNodeCheck::check_subscribers(const std::string& channel, bool cuts_a_nod
   }
   cluster.heal();
   demand_count(channel, members_, open_before(subscribers.end()));
+}
+
+void AnyNodeCheck::demand_setting(const Endpoint& at, bool splits, const Endpoint* hanging) {
+  const auto machine_of = [](const Endpoint& node) -> const kv::StateMachine& {
+    return node.cluster->process(node.node).program()->node()->replica().machine();
+  };
+  const Instant began = world_.now();
+  const auto reply = Talk(at).ask(
+      {{"CONFIG", "SET", std::string(kv::kCrossSlotSetting), splits ? "split" : "refuse"}});
+  if (!is_steady()) return;
+  if (!reply) throw Monitor::Violation("CONFIG SET has failed in a store without faults");
+  // After a second, the node may have given up on a peer whose disk is slow.
+  if (hanging == nullptr && world_.now() - began > std::chrono::seconds(1)) return;
+  for (const Endpoint& member : members_) {
+    if (&member == hanging || machine_of(member).splits_cross_slot_commands() == splits) continue;
+    throw Monitor::Violation(fmt::format("node {} does not obey a setting after its OK",
+                                         member.cluster->address(member.node).to_string()));
+  }
+  world_.counters().add(hanging == nullptr ? "checks of settings at all nodes"
+                                           : "checks of settings beside a node that hangs");
+}
+
+void AnyNodeCheck::check_settings() {
+  world_.run_for(std::chrono::seconds(2));  // the nodes must have connected, and reported
+  for (const bool splits : {false, true}) {
+    if (is_steady()) demand_setting(world_.rng().pick(members_), splits, nullptr);
+  }
+  if (!is_steady() || members_.size() < 2) return;
+  const Endpoint& last = members_.back();
+  Cluster& cluster = *last.cluster;
+  const auto is_other = [&](NodeId id) { return id != last.node; };
+  if (cluster.leader() == last.node || !memberships_.at(cluster.shard()).has_quorum(is_other))
+    return;
+  cluster.pause(last.node);
+  for (const bool splits : {false, true}) demand_setting(members_.front(), splits, &last);
+  cluster.resume(last.node);
 }
 
 void AnyNodeCheck::take_token(Worker& worker) {

@@ -25,6 +25,9 @@ class AnyNodeCheck {
   // Checks that no worker starves when workers at all nodes compete for one list element (the
   // token) with blocking pops.
   void check_waiters();
+  // Checks that all nodes obey a setting at the moment of its OK, and that a follower that hangs
+  // delays that reply only shortly. It leaves `cross-slot-commands` at `split`.
+  void check_settings();
 
  private:
   struct Worker {
@@ -36,6 +39,7 @@ class AnyNodeCheck {
 
   void demand_count(const std::string& channel, const std::vector<Endpoint>& at,
                     const std::function<std::size_t()>& count);
+  void demand_setting(const Endpoint& at, bool splits, const Endpoint* hanging);
   void take_token(Worker& worker);
   void return_token(Worker& worker);
 

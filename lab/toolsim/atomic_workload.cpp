@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "kv/core/request_limits.hpp"
+#include "sim/any_node_check.hpp"
 #include "toolsim/promise.hpp"
 
 namespace holdfast::sim {
@@ -89,8 +90,8 @@ class SplittingClient {
     return words;
   }
 
-  // A node may reply CROSSSLOT until it has applied the CONFIG SET that enables splitting. Once it
-  // has served a split command, CROSSSLOT is a violation.
+  // A node that was down or cut off may reply CROSSSLOT until it has applied the CONFIG SET that
+  // enables splitting. Once it has served a split command, CROSSSLOT is a violation.
   void check_refusals(const std::vector<resp::Value>& replies) {
     if (client_.is_new()) was_served_ = false;
     for (const resp::Value& reply : replies) {
@@ -128,6 +129,9 @@ void check_split_commands(World& world) {
   Promise promise(world, "split commands", {"part:a", "part:b", "part:c", "part:d"});
   promise.run(
       {[&] { SplittingClient(promise, "x").run(); }, [&] { SplittingClient(promise, "y").run(); }});
+  world.await_turn();
+  world.settle();
+  if (!world.tools().has_hung_node()) AnyNodeCheck(world).check_settings();
 }
 
 void prepare_for_split(Plan& plan, Rng& rng) {

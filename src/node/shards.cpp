@@ -13,6 +13,7 @@ Shards::Shards(Context& node, Clients& clients, frontend::SharedState& shared, C
       channels_(channels),
       links_(node, channels, start.seed),
       calls_(node, questions),
+      barrier_(node, clients, questions, links_),
       forwarder_(node, channels, clients, shared.waiters, links_),
       host_(node, channels, clients, shared, forwarder_.results()) {
   channels.on<ShardReportMessage>([this](NodeId from, const ShardReportMessage& message) {
@@ -42,6 +43,7 @@ void Shards::flush(Instant now) {
 
 void Shards::take_output(replica::Output& output) {
   requests_.take_completions(output.completions);
+  barrier_.take_completions(output.completions);
   if (!is_sharded()) return;
   forwarder_.note_own_state();
   host_.begin_results();
@@ -71,6 +73,7 @@ void Shards::end_turn(Instant now, bool clients_are_behind) {
     forwarder_.end_turn(now);
   }
   requests_.end_turn(now);
+  barrier_.end_turn();
 }
 
 // Invalidates all client-side caches if a slot has left this shard. It is called twice in a turn:

@@ -5,6 +5,7 @@
 #include "node/moves/held_requests.hpp"
 #include "node/moves/move_gate.hpp"
 #include "node/moves/mover.hpp"
+#include "node/shards/change_barrier.hpp"
 #include "node/shards/shard_gate.hpp"
 #include "node/shards/shard_keeper.hpp"
 #include "node/shards/shard_requests.hpp"
@@ -27,6 +28,7 @@ class Shards {
   // `shard_listen`, the write is examined even if the store seems unsharded, because this node may
   // not yet have applied the entries that added shards.
   bool take_write(replica::RequestKey key, const kv::Call& call) {
+    barrier_.note_write(key, call);
     if (!node_.options.shard_listen && !is_sharded()) return false;
     note_read(call);
     return requests_.take_write(key, call) || held_.take_write(key, call);
@@ -44,7 +46,10 @@ class Shards {
   void end_turn(Instant now, bool clients_are_behind);
   // Must be called after Clients::flush().
   void flush(Instant now);
-  void forget_client(std::uint64_t client) { forwarder_.forget_client(client); }
+  void forget_client(std::uint64_t client) {
+    forwarder_.forget_client(client);
+    barrier_.forget_client(client);
+  }
   void cancel_searches(std::uint64_t client) { forwarder_.cancel_searches(client); }
   Instant next_deadline() const;
 
@@ -70,7 +75,8 @@ class Shards {
   ShardGate gate_{node_, clients_, links_};
   ShardCalls calls_;
   ShardKeeper keeper_{node_, links_, calls_};
-  ShardRequests requests_{node_, clients_, links_, calls_};
+  ChangeBarrier barrier_;
+  ShardRequests requests_{node_, clients_, links_, calls_, barrier_};
   IndexBrake index_brake_{node_, links_, calls_};
   Mover mover_{node_, links_, calls_, index_brake_};
   MoveGate move_gate_{node_, calls_};

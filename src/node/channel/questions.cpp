@@ -18,16 +18,25 @@ Questions::Questions(Context& node, Channels& channels)
   });
 }
 
-void Questions::ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done) {
+void Questions::ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done,
+                    Duration silence_max) {
   const QuestionMessage question{++last_number_, kind, {words.begin(), words.end()}};
   channels_.send(peer, question);
-  open_.emplace(question.number, Open{peer, node_.now() + patience, std::move(done)});
+  open_.emplace(question.number, Open{peer, node_.now() + patience, silence_max, std::move(done)});
+}
+
+const Questions::Responder* Questions::find_responder(const QuestionMessage& question) const {
+  if (question.words.empty()) return nullptr;
+  const auto by_word = word_responders_.find(question.words[0]);
+  if (by_word != word_responders_.end()) return &by_word->second;
+  const auto by_kind = responders_.find(question.kind);
+  return by_kind == responders_.end() ? nullptr : &by_kind->second;
 }
 
 void Questions::take_question(NodeId from, const QuestionMessage& question) {
-  const auto responder = responders_.find(question.kind);
-  if (responder == responders_.end() || question.words.empty()) return;
-  responder->second(from, question.words, [this, from, number = question.number](kv::Reply reply) {
+  const Responder* responder = find_responder(question);
+  if (responder == nullptr) return;
+  (*responder)(from, question.words, [this, from, number = question.number](kv::Reply reply) {
     const AnswerMessage answer{number, std::move(reply),
                                node_.replica.machine().shards().catalog_version};
     channels_.send(from, answer);
@@ -40,9 +49,10 @@ void Questions::take_answer(NodeId from, AnswerMessage answer) {
     open_.extract(open).mapped().done(std::move(answer));
 }
 
-bool Questions::is_down(NodeId peer) const {
-  return !node_.environment.is_connected(peer) ||
-         channels_.silence(peer) > config::down_after(node_.options);
+bool Questions::is_hopeless(const Open& open) const {
+  return !node_.environment.is_connected(open.peer) ||
+         channels_.silence(open.peer) >
+             std::min(open.silence_max, config::down_after(node_.options));
 }
 
 // Fails the questions that have timed out or whose peer is down. A new question that a callback
@@ -51,7 +61,7 @@ void Questions::end_turn(Instant now) {
   const std::uint64_t last = last_number_;
   for (auto at = open_.begin(); at != open_.end() && at->first <= last;) {
     const auto open = at++;
-    if (now >= open->second.deadline || is_down(open->second.peer))
+    if (now >= open->second.deadline || is_hopeless(open->second))
       open_.extract(open).mapped().done(std::nullopt);
   }
 }

@@ -17,10 +17,16 @@ class Questions {
 
   Questions(Context& node, Channels& channels);
 
-  // Calls `done` exactly once: when the answer arrives, when the peer is down, or after the timeout
-  // `patience`. `done` is never called from within ask().
-  void ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done);
+  // Calls `done` exactly once: when the answer arrives, when the peer is down or has been silent
+  // for `silence_max`, or after the timeout `patience`. `done` is never called from within ask().
+  void ask(NodeId peer, Kind kind, kv::Args words, Duration patience, Done done,
+           Duration silence_max = Duration::max());
   void answer_with(Kind kind, Responder responder) { responders_[kind] = std::move(responder); }
+  // Takes the questions that begin with this word, whatever their kind is. A peer without such a
+  // responder answers a question of Kind::kForNode with an error. REQUIRES: the word is static.
+  void answer_with(std::string_view word, Responder responder) {
+    word_responders_[word] = std::move(responder);
+  }
 
   void end_turn(Instant now);
   Instant next_deadline() const;
@@ -29,16 +35,19 @@ class Questions {
   struct Open {
     NodeId peer;
     Instant deadline;
+    Duration silence_max;
     Done done;
   };
 
   void take_question(NodeId from, const QuestionMessage& question);
   void take_answer(NodeId from, AnswerMessage answer);
-  bool is_down(NodeId peer) const;
+  const Responder* find_responder(const QuestionMessage& question) const;
+  bool is_hopeless(const Open& open) const;
 
   Context& node_;
   Channels& channels_;
   std::map<Kind, Responder> responders_;
+  std::map<std::string_view, Responder> word_responders_;
   std::map<std::uint64_t, Open> open_;  // by number
   std::uint64_t last_number_;           // starts above the numbers used before a restart
 };

@@ -176,6 +176,7 @@ void ShardRequests::end_turn(Instant now) {
     if (open.completion) done.push_back(std::move(*open.completion));
     at = open_.erase(at);
   }
+  barrier_.take_completions(done);
   // Reply after the loop, because complete() may re-enter this class with the next request.
   for (replica::Completion& completion : done) clients_.complete(now, std::move(completion));
 }

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "node/clients/clients.hpp"
+#include "node/shards/change_barrier.hpp"
 #include "node/shards/session_sharing.hpp"
 #include "node/shards/shard_calls.hpp"
 
@@ -11,7 +12,8 @@ namespace holdfast::node {
 // Carries out the clients' writes that concern all shards; see kv::Reach.
 //
 // A change of the catalog, such as ACL SETUSER, is executed by the home shard (shard 1). The reply
-// waits until all shards have the new catalog, and is UNKNOWN if that takes too long.
+// waits until all shards have the new catalog, and is UNKNOWN if that takes too long. Then it
+// passes the ChangeBarrier.
 //
 // SCRIPT LOAD and SESSION OPEN are executed at this shard, and then passed on to the others. They
 // succeed even if some shard is down. A shard that was down copies the script later, but never
@@ -19,11 +21,13 @@ namespace holdfast::node {
 // shards.
 class ShardRequests {
  public:
-  ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls)
+  ShardRequests(Context& node, Clients& clients, const ShardLinks& links, ShardCalls& calls,
+                ChangeBarrier& barrier)
       : node_(node),
         clients_(clients),
         links_(links),
         calls_(calls),
+        barrier_(barrier),
         sharing_(node, links, calls) {}
 
   // Returns true if the write was sent to the home shard. If not, the caller must submit it here.
@@ -60,6 +64,7 @@ class ShardRequests {
   Clients& clients_;
   const ShardLinks& links_;
   ShardCalls& calls_;
+  ChangeBarrier& barrier_;
   SessionSharing sharing_;
   std::map<replica::RequestKey, Open> open_;
   std::set<std::uint64_t> used_sessions_;  // used since the last keep-alive to the other shards
