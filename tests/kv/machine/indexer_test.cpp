@@ -102,7 +102,7 @@ TEST_F(IndexerTest, ManyIndexesOfALongText_ShareTheWorkOfATurn) {
   const std::uint64_t written_in = indexer().turn();
   int turns = 0;
   int turns_without_the_number = 0;
-  for (; !indexer().have_read(0, "d:1", written_in); ++turns) {
+  for (; !indexer().have_read({0, "d:1"}, written_in); ++turns) {
     indexer().step(100'000);
     turns_without_the_number += count_ones() == counted(1) ? 0 : 1;
   }
