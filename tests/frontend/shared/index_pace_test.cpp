@@ -149,7 +149,7 @@ TEST_F(IndexPaceTest, ScriptAfterADryRun_KeepsTheBacklogShort) {
   const std::string source = R"(
     redis.call('SELECT', 0)
     if ARGV[2] == 'real' then redis.call('JSON.ARRAPPEND', ARGV[1], '$', '"thanks"') end)";
-  for (const std::string database : {"0", "1"}) {
+  for (const std::string database : {"1", "2"}) {
     for (const std::string run : {"dry", "real"}) {
       send(1, [&](std::size_t n) -> kv::Words {
         return {"|db", database, "EVAL", source, "0", chat(n), run};
@@ -210,7 +210,10 @@ TEST_F(IndexPaceTest, WritesThatCostTheIndexesLittle_AreNotHeld) {
   send(2, [](std::size_t n) -> kv::Words { return {"DEL", "page:" + std::to_string(n)}; });
   send(2, [&](std::size_t) { return script; });
   pipelines[2].push_back({"HSET", "page:new", "text", "another index"});
-  turn();
+  for (int round = 0; round < 6; ++round) {  // the scripts go in rounds of 2, 4, 8 and then 16
+    turn();
+    EXPECT_FALSE(pace.is_waiting(2));
+  }
   EXPECT_TRUE(pipelines[2].empty());
 }
 
@@ -222,7 +225,7 @@ TEST_F(IndexPaceTest, EditsOfOneDocumentOrOfAnUnindexedField_DoNotPayForItsText)
   send(1, [](std::size_t n) -> kv::Words {
     return {"HINCRBY", "page:" + std::to_string(n), "views", "1"};
   });
-  turn();
+  for (int round = 0; round < 3; ++round) turn();  // while the window grows
   EXPECT_TRUE(pipelines[1].empty());
 }
 
