@@ -142,7 +142,8 @@ std::optional<Facts> decode_facts(std::string_view bytes) {
 }
 
 std::string encode(const ShardHealth& shard) {
-  return bytes_of(shard, shard.tiering_obstacle, shard.refusal, shard.page_url);
+  return bytes_of(shard, shard.tiering_obstacle, shard.refusal, shard.page_url,
+                  shard.watches_archive);
 }
 
 std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
@@ -152,6 +153,7 @@ std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
   for (std::string* text : {&shard.tiering_obstacle, &shard.refusal, &shard.page_url}) {
     if (!in.at_end()) FieldReader{in}.read(*text);
   }
+  if (!in.at_end()) FieldReader{in}.read(shard.watches_archive);
   return in.ok() ? std::optional(std::move(shard)) : std::nullopt;
 }
 

@@ -66,6 +66,7 @@ struct ShardHealth {
   std::string tiering_obstacle = {};  // the shard's own obstacle_to_tiering()
   std::string refusal = {};           // the shard's own refusals_in()
   std::string page_url = {};          // the status page of one of its running nodes
+  bool watches_archive = false;       // it knows of an archive, and archive-max-lag is not zero
 };
 
 std::string encode(const ShardHealth& shard);

@@ -148,7 +148,11 @@ void HealthCollector::end_turn(Instant now) {
   health::ShardHealth shard = health::judge_cluster(view);
   if (auto obstacle = health::obstacle_to_tiering(view))
     shard.tiering_obstacle = std::move(obstacle->text);
+  shard.watches_archive = backups_.watches_archive();
   node_.shard_health = health::encode(shard);
+  if (!shard.watches_archive && std::ranges::any_of(with_other_shards(view).other_shards,
+                                                    &health::ShardHealth::watches_archive))
+    backups_.expect_archive();
 }
 
 // A snapshot is reported both as an RDB save and as an AOF rewrite, because it serves as both.

@@ -35,13 +35,19 @@ void BackupWatch::entries_asked(const replica::EntriesRequest& request) {
   adopt(0, {first.prev(), std::exchange(awaited_, present).unix_ms});
 }
 
+bool BackupWatch::watches_archive() const {
+  return standing_.on_time_ms != 0 && node_.options.archive_lag_max != Duration();
+}
+
 // The nodes count the attempts, because an archiver that is restarted forgets its earlier ones.
+// Only the wait for the first restorable moment is excused: after that, operators rely on the
+// archive, and must learn that it can't restore the present.
 void BackupWatch::note_missing_base(std::uint64_t attempt_id) {
   if (!has_read_record_) return;
   if (standing_.on_time_ms == 0) standing_.on_time_ms = node_.unix_ms();
   if (attempt_id == 0 || standing_.base_attempts > replica::kExcusedBaseAttempts) return;
   if (std::exchange(standing_.base_attempt_id, attempt_id) != attempt_id) ++standing_.base_attempts;
-  if (standing_.base_attempts <= replica::kExcusedBaseAttempts)
+  if (archived_.unix_ms == 0 && standing_.base_attempts <= replica::kExcusedBaseAttempts)
     standing_.on_time_ms = std::max(standing_.on_time_ms, node_.unix_ms());
 }
 

@@ -18,6 +18,9 @@ class BackupWatch {
   void backup_saved() { saved_ms_ = node_.unix_ms(); }
   // Notes what an archiver's request says about its archive.
   void entries_asked(const replica::EntriesRequest& request);
+  // Notes that the store has an archive, so that this shard fails if no archiver ever reaches it.
+  void expect_archive() { note_missing_base(0); }
+  bool watches_archive() const;
   // Adopts newer times from the other members, and saves them to disk. To be called regularly.
   void exchange();
   health::BackupFacts facts() const;
