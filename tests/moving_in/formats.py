@@ -18,6 +18,16 @@ def snapshot(*parts, header=b"REDIS0014"):
     return header + b"".join(parts) + b"\xff" + bytes(8)
 
 
+def with_checksum(data):
+    """Appends the CRC-64 that ends a snapshot or the payload of DUMP."""
+    crc = 0
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x95AC9329AC4BC9B5 if crc & 1 else 0)
+    return data + struct.pack("<Q", crc)
+
+
 def module_id(name, version=0):
     number = 0
     for letter in name:

@@ -1,12 +1,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "base/integer.hpp"
 #include "base/text_file.hpp"
-#include "kv/rdb/dump.hpp"
-#include "kv/request/command_table.hpp"
 #include "tools/import/command_reader.hpp"
 #include "tools/import/deadlines.hpp"
 #include "tools/import/export_reader.hpp"
@@ -18,6 +17,7 @@
 #include "tools/import/source_sizes.hpp"
 #include "tools/import/store_importer.hpp"
 #include "tools/import/users.hpp"
+#include "tools/import/value_trial.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -93,18 +93,6 @@ void look_for_damage(Input& input, CommandFormat format) {
   }
 }
 
-// Decodes each value and discards it, to detect corruption in a snapshot that has no checksum.
-struct TrialDecoder : SnapshotSink {
-  std::size_t part_bytes() const override { return 1 << 20; }
-  void add_command(const Place& /*place*/, Args /*args*/) override {}
-  void add_part(const StoredKey& key, const ValuePart& part) override {
-    const auto entry = kv::load_rdb_value({}, part.bytes, key.version, INT32_MAX);
-    if (entry || entry.error() == kv::DumpError::kEmpty) return;
-    throw Failure(key.place.text() + ": the value of " + in_quotes(key.name) + " is damaged");
-  }
-  void end_key(const StoredKey& /*key*/) override {}
-};
-
 void name_indexes_left_behind(Environment& environment, const SnapshotReader& snapshot,
                               const Options& options) {
   if (snapshot.indexes().empty() || options.indexes) return;
@@ -149,18 +137,21 @@ class Survey : Destination {
 
   // Checks an RDB or append-only file; `input` is at its start. The file is read again:
   // - to check very large arguments, which the first pass skips in case their length is corrupt;
-  // - to decode all values of a snapshot that has no checksum.
+  // - to decode all values of a snapshot, because a right checksum does not make them valid.
   void check(const File& file, Input& input, std::string_view name) {
+    const bool has_snapshot = is_snapshot(input);
     const std::uint64_t unsupported_before = unsupported_;
-    if (!read(input, name, kSurveyedBytesMax) && unsupported_ == unsupported_before) {
-      read(Pass(environment_, file, "checking").input(), name, SIZE_MAX);
+    std::exception_ptr cut;
+    try {
+      read(input, name, kSurveyedBytesMax);
+    } catch (const TruncatedInput&) {
+      if (!options_.allows_truncated) throw;
+      cut = std::current_exception();  // the part before the cut is imported, so its checks go on
     }
-    if (!std::exchange(lacks_checksum_, false)) return;
-    Pass pass(environment_, file, "decoding");
-    TrialDecoder decoder;
-    const LeaveOut ignore = [](const Place&, const std::string&) { return true; };
-    SnapshotReader snapshot(pass.input(), &decoder, ignore, largest_);
-    read_snapshot_at(snapshot, pass.input(), name, options_);
+    if (has_snapshot) decode_snapshot(file, name);
+    if (std::exchange(has_skipped_, false) && unsupported_ == unsupported_before)
+      read(Pass(environment_, file, "checking").input(), name, SIZE_MAX);
+    if (cut) std::rethrow_exception(cut);
   }
 
   // Throws Failure if the files can't be imported.
@@ -185,9 +176,9 @@ class Survey : Destination {
   SourceSizes take_sizes() { return std::move(sizes_); }
 
  private:
-  // Makes one checking pass over the input. Returns false if it has skipped commands with an
-  // argument longer than `kept_bytes_max`.
-  bool read(Input& input, std::string_view name, std::size_t kept_bytes_max) {
+  // Makes one checking pass over the input. It skips commands with an argument longer than
+  // `kept_bytes_max`, and then sets `has_skipped_`.
+  void read(Input& input, std::string_view name, std::size_t kept_bytes_max) {
     const LeaveOut note = [this](const Place& place, const std::string& what) {
       constexpr std::uint64_t kListedMax = 10;
       if (!options_.skips_unsupported && ++unsupported_ <= kListedMax) {
@@ -199,8 +190,7 @@ class Survey : Destination {
       SnapshotReader snapshot(input, nullptr, note, largest_);
       if (kept_bytes_max != SIZE_MAX) count_sizes_of(snapshot);  // a second pass adds no keys
       read_snapshot_at(snapshot, input, name, options_);
-      lacks_checksum_ = !snapshot.has_checksum();
-      if (!has_commands_after(environment_, snapshot, input, true)) return true;
+      if (!has_commands_after(environment_, snapshot, input, true)) return;
     }
     const bool is_append_only = !name.empty() || input.offset() > 0;
     if (options_.only_missing() && is_append_only)
@@ -209,7 +199,8 @@ class Survey : Destination {
     ExportSurvey exports(options_, translator);
     CommandReader commands(name, input.offset(), exports, {.kept_bytes_max = kept_bytes_max});
     exports.reader = &commands;
-    const auto note_exports = [&] {
+    const auto note_findings = [&] {
+      has_skipped_ = commands.has_skipped();
       has_marked_export_ |= exports.has_marks;
       is_unmarked_export_ = !is_append_only && exports.unmarked.is_whole_file();
     };
@@ -218,11 +209,27 @@ class Survey : Destination {
       finish_commands(input, commands, true);
       exports.bounds.require_end();
     } catch (const TruncatedInput&) {
-      note_exports();  // --allow-truncated may still import the file
+      note_findings();  // --allow-truncated may still import the file
       throw;
     }
-    note_exports();
-    return !commands.has_skipped();
+    note_findings();
+  }
+
+  // Translates the snapshot as the import will, so that the trial gets the same parts of values.
+  void decode_snapshot(const File& file, std::string_view name) {
+    Pass pass(environment_, file, "decoding");
+    const LeaveOut ignore = [](const Place&, const std::string&) { return true; };
+    Translator translator(environment_, trial_, target_, ignore, OneDatabase(options_.databases));
+    translator.warns_of_rounding = false;
+    LargestParts unused;
+    SnapshotReader snapshot(pass.input(), &translator, ignore, unused);
+    try {
+      read_snapshot_at(snapshot, pass.input(), name, options_);
+    } catch (const TruncatedInput&) {
+      translator.flush();
+      throw;
+    }
+    translator.flush();
   }
 
   void count_sizes_of(SnapshotReader& snapshot) {
@@ -239,26 +246,20 @@ class Survey : Destination {
       const std::uint64_t database = parse_unsigned<std::uint64_t>(args[1]).value_or(0);
       largest_.highest_database = std::max(largest_.highest_database, database);
     }
-    const kv::Call call = kv::parse_call(args);
-    if (!call.is_valid()) return;
-    kv::for_each_key(call.row->keys, call.args,
-                     [&](std::size_t at) { largest_.note_key(call.args[at]); });
-    const std::size_t longest = std::ranges::max(args, {}, &std::string_view::size).size();
-    if (longest <= largest_.longest_value) return;
-    largest_.longest_value = longest;
-    largest_.place_of_longest_value = place.text();
+    trial_.add(place, args);
   }
 
   Environment& environment_;
   const Target& target_;
   const Options& options_;
   LargestParts largest_;
+  ValueTrial trial_{target_, largest_};
   SourceSizes sizes_{options_};
   std::uint64_t unsupported_ = 0;
   bool has_commands_ = false;
   bool has_marked_export_ = false;
   bool is_unmarked_export_ = false;
-  bool lacks_checksum_ = false;
+  bool has_skipped_ = false;
 };
 
 class FileImport {

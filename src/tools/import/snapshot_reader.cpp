@@ -113,8 +113,7 @@ void SnapshotReader::read(std::string_view file) {
   if (key_.version < kFirstWithChecksum) return;
   // A checksum of zero means that there is none: Redis writes that with `rdbchecksum no`.
   const std::uint64_t stored = in_.little(8);
-  has_checksum_ = stored != 0;
-  if (sink_ == nullptr && has_checksum_ && stored != computed) {
+  if (sink_ == nullptr && stored != 0 && stored != computed) {
     throw Failure("the snapshot is damaged: its checksum, before offset " +
                   std::to_string(in_.offset()) + ", is wrong");
   }

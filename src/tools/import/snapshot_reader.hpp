@@ -63,7 +63,6 @@ class SnapshotReader {
   // Reads a type and a value, as they are in the payload of DUMP.
   void read_dumped(StoredKey key);
 
-  bool has_checksum() const { return has_checksum_; }
   // Whether the snapshot is marked as the beginning of an append-only file.
   bool precedes_commands() const { return precedes_commands_; }
   // The database that is selected at the start of the replication stream that follows the snapshot.
@@ -95,7 +94,6 @@ class SnapshotReader {
   std::string indexes_;
   std::uint64_t database_ = 0;
   Origin origin_ = Origin::kUnknown;
-  bool has_checksum_ = false;
   bool precedes_commands_ = false;
   std::string stream_database_ = "0";
 };

@@ -75,7 +75,8 @@ void RdbInput::failed() {
 ValueReader::Outcome ValueReader::read(unsigned type, unsigned version) {
   outcome_ = {};
   bytes_.clear();
-  unpacked_ = 0;
+  unpacked_ = given_entries_ = 0;
+  last_given_id_ = {};
   if (type == rdb::kModule) {
     read_module_value();
   } else if (type == rdb::kArray) {
@@ -217,15 +218,19 @@ void ValueReader::give_items(const kv::RdbHead& head, bool is_whole) {
   for (std::uint64_t i = 0; i < head.count; ++i) kv::read_rdb_item(head, reader, &part);
   if (!reader.ok()) in_.fail();
   bytes_.clear();
-  if (kv::count_in(part) > 0) give(*kv::find_in<Stream>(part));
+  const Stream& entries = *kv::find_in<Stream>(part);
+  if (entries.count() == 0) return;
+  if (entries.at(0).id <= std::exchange(last_given_id_, entries.last_id)) in_.fail();
+  given_entries_ += entries.count();
+  give(entries);
 }
 
 void ValueReader::give_groups(unsigned type) {
   constexpr std::size_t kRecordBytes = 64;  // upper bound for one consumer or pending entry
   kv::RdbReader reader(bytes_, kAnyStringBytes);
   Stream rest;
-  kv::read_stream_rest(type, reader, &rest);
-  if (!reader.ok()) in_.fail();
+  const std::uint64_t count = kv::read_stream_rest(type, reader, &rest).count;
+  if (!reader.ok() || count != given_entries_ || rest.last_id < last_given_id_) in_.fail();
   bytes_ = {};
   Stream part;
   part.last_id = rest.last_id;

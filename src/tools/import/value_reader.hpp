@@ -85,6 +85,9 @@ class ValueReader {
   TakePart take_;
   std::string bytes_;
   std::uint64_t unpacked_ = 0;
+  // A split stream is checked as a whole, so these describe the entries of its earlier parts.
+  std::uint64_t given_entries_ = 0;
+  collection::StreamId last_given_id_;
   Outcome outcome_;
 };
 
