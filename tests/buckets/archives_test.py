@@ -54,8 +54,9 @@ class OneNode:
             """Delays each read of the object HEAD until the first archiver has rewritten that object.
 
             The second archiver watches HEAD to detect a running archiver. With this delay, it is sure to see a change.
+            The first archiver reads only one byte of HEAD, and must not wait for itself.
             """
-            if request.operation == "get" and request.key == HEAD:
+            if request.operation == "get" and request.key == HEAD and request.headers["range"] != "bytes=0-0":
                 etag = s3.objects[HEAD].etag
                 wait_until("a new head", lambda: s3.objects[HEAD].etag != etag)
 

@@ -166,7 +166,8 @@ class StandIn:
     def _list(self, request):
         prefix, after = request.query["prefix"], request.query.get("continuation-token", "")
         names = {prefix + re.match("[^/]*/?", key[len(prefix):])[0] for key in self.objects if key.startswith(prefix)}
-        names = sorted(name for name in names if name.encode().hex() > after)
+        names = sorted(name for name in names if name.encode().hex() > after
+                       and name > request.query.get("start-after", ""))
         items = [xml("CommonPrefixes", Prefix=urllib.parse.quote_plus(name, "/")) if name not in self.objects
                  else xml("Contents", Key=urllib.parse.quote_plus(name, "/"), Size=len(self.objects[name].body))
                  for name in names[:PAGE]]

@@ -152,6 +152,23 @@ def test_StoreGrowsAndShrinks_ThereIsNoGap(new_store, tmp_path, pauses):
     assert {archive.keys_at(moment) for moment in (*moments, None)} == {100}
 
 
+def test_ArchiverNeverReachesANewShard_ThatShardWarnsToo(new_store, tmp_path):
+    def statuses():
+        return {shard[1].info("persistence")["archive_status"] for shard in store}
+
+    store = new_store(1)
+    archive = Archive(store, tmp_path / "archive")
+    archive.follow()
+    archive.archiver.suspend()
+    store.new_shard(2).start()
+    store.join("--force")
+    for shard in store:
+        shard[1].ask("CONFIG", "SET", "archive-max-lag", 3)
+    wait_until("the warnings", lambda: statuses() == {"failing"})
+    archive.archiver.resume()
+    wait_until("health", lambda: statuses() == {"ok"})
+
+
 @pytest.mark.parametrize("lost", [1, 2])
 def test_ShardIsReplaced_EarlierMomentsStayAndTheGapIsNamed(store, archive, holdfast, lost):
     keys = [store.key_of(lost, prefix) for prefix in ("before", "after")]

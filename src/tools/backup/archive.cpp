@@ -74,8 +74,9 @@ bool Archive::load() {
 // the newest log file, if that is stored inside the head file.
 //
 // After a crash of the archiver, a bucket may have two files with the same first index. The one
-// that sorts last is longer, and is used. To save requests, a file in a bucket is not opened if the
-// indexes in the file names show that it directly follows the previous file.
+// that sorts last is longer, and is used. If the head was set back to an older version, a file may
+// also lie within an earlier one, and is then skipped. To save requests, a file in a bucket is not
+// opened if the indexes in the file names show that it directly follows the previous file.
 bool Archive::load_logs(std::vector<LogFile> files, std::optional<std::string> newest) {
   std::erase_if(files, [this](const LogFile& file) { return file.first > head_.log; });
   if (newest && head_.log) {
@@ -85,6 +86,7 @@ bool Archive::load_logs(std::vector<LogFile> files, std::optional<std::string> n
   bool has_all = true;
   for (auto file = files.begin(); file != files.end(); ++file) {
     if (std::next(file) != files.end() && std::next(file)->first == file->first) continue;
+    if (file->last && !logs_.empty() && file->last <= logs_.back().file.last) continue;
     if (bucket::is_url(dir_) && !logs_.empty() && logs_.back().file.last == file->first.prev()) {
       add_log(*file, nullptr);
       continue;

@@ -45,6 +45,11 @@ class Archive {
   using EntryVisitor = std::function<bool(const ArchivedEntry&)>;
   using DamageVisitor = std::function<void(const Damage&)>;
 
+  struct Log {
+    LogFile file;
+    Index last;  // a reader expects the entries up to here in this file
+  };
+
   // A recorded end time that is far after `now_ms` is ignored, because release 0.3.0 took end times
   // from the nodes' wall clocks, which may be wrong. `archives` is the number of archives that
   // share this process's limit on open files.
@@ -61,6 +66,7 @@ class Archive {
   Index first_entry() const { return logs_.empty() ? Index() : logs_.front().file.first; }
   Index last_known() const { return head_damage_ ? Index() : head_.last; }
   const std::vector<BaseFile>& bases() const { return bases_; }
+  const std::vector<Log>& logs() const { return logs_; }
   // The header of each log file that follows a gap. If the archive does not begin at the start of
   // the Raft log, that counts as a gap too, with `previous` set to zero.
   const std::vector<ArchiveLogHeader>& gaps() const { return gaps_; }
@@ -83,10 +89,6 @@ class Archive {
                   std::uint64_t cluster_ms) const;
 
  private:
-  struct Log {
-    LogFile file;
-    Index last;
-  };
   struct BlockPlace {
     Index log;
     Index first;

@@ -100,6 +100,13 @@ std::optional<LogFile> log_file_named(std::string_view indexes, const std::strin
   return LogFile{Index(*first), path, Index(*last)};
 }
 
+// Returns the block whose head is at the beginning of `bytes`, unless that head is damaged.
+std::optional<ArchiveBlock> decode_archive_block(std::string_view bytes, std::uint64_t cluster) {
+  Reader in = without_checksum(bytes.substr(0, kArchiveBlockHeadBytes), cluster);
+  const ArchiveBlock block{in.id<Index>(), in.u32(), in.u64(), in.u32(), in.u32(), in.u64()};
+  return in.ok() ? std::optional(block) : std::nullopt;
+}
+
 }  // namespace
 
 ArchiveFiles sort_archive_files(storage::Disk& disk, const std::string& dir,
@@ -214,10 +221,30 @@ std::string encode_archive_block(ArchiveBlock block, std::string_view entries,
 ArchiveBlock read_archive_block(storage::File& file, const std::string& path, std::uint64_t offset,
                                 std::uint64_t cluster) {
   const std::string bytes = read_exactly(file, path, offset, kArchiveBlockHeadBytes);
-  Reader in = without_checksum(bytes, cluster);
-  const ArchiveBlock block{in.id<Index>(), in.u32(), in.u64(), in.u32(), in.u32(), in.u64()};
-  if (!in.ok()) throw Damage(path, offset, "a block's head is damaged");
-  return block;
+  if (const auto block = decode_archive_block(bytes, cluster)) return *block;
+  throw Damage(path, offset, "a block's head is damaged");
+}
+
+// Blocks don't point to their predecessors, so each position is tried as a block's head. The bytes
+// of an uncommitted write may follow the wanted block.
+bool has_block_with(storage::File& file, Index index, std::uint64_t cluster) {
+  constexpr std::uint64_t kWindowBytes = 256 << 10;
+  const std::uint64_t size = or_throw(file.size());
+  for (std::uint64_t end = size; end > 0;) {
+    const std::uint64_t begin = end - std::min(end, kWindowBytes);
+    const std::string window = or_throw(file.read(begin, end - begin + kArchiveBlockHeadBytes));
+    for (; end > begin; --end) {
+      const std::uint64_t offset = end - 1;
+      if (offset - begin + kArchiveBlockHeadBytes > window.size()) continue;
+      const std::string_view bytes = std::string_view(window).substr(offset - begin);
+      if (Reader(bytes).id<Index>() > index) continue;  // this spares nearly all checksums
+      const auto block = decode_archive_block(bytes, cluster);
+      if (!block) continue;
+      return index < block->first.plus(block->count) &&
+             offset + kArchiveBlockHeadBytes + block->stored_bytes <= size;
+    }
+  }
+  return false;
 }
 
 std::string read_archive_entries(storage::File& file, const std::string& path, std::uint64_t offset,

@@ -91,6 +91,9 @@ ArchiveBlock read_archive_block(storage::File& file, const std::string& path, st
                                 std::uint64_t cluster);
 std::string read_archive_entries(storage::File& file, const std::string& path, std::uint64_t offset,
                                  const ArchiveBlock& block);
+// Whether a log file has the block with entry `index`, in its full size. The search begins at the
+// end of the file, and reads no entries.
+bool has_block_with(storage::File& file, Index index, std::uint64_t cluster);
 
 std::uint64_t entry_checksum(const replica::EntryView& entry);  // never zero
 // Returns the cluster time after the entry. `before_ms` is the cluster time before the entry.

@@ -58,12 +58,12 @@ std::optional<bucket::Piece> HeadObject::await_silence() {
                       decode_archive_head(stored->bytes, path_.url()).head.cluster != 0;
     if (!may_have_rival_) break;
     const std::string etag = stored->etag;
-    const auto is_unchanged = [&] { return stored && stored->etag == etag; };
-    for (Duration waited{}; waited < watch_time && is_unchanged(); waited += kHeadWatchTime) {
+    const auto is_silent = [&] { return stored && stored->etag == etag; };
+    for (Duration waited{}; waited < watch_time && is_silent(); waited += kHeadWatchTime) {
       environment_.pause(std::min(kHeadWatchTime, watch_time - waited));
       stored = read();
     }
-    if (is_unchanged()) break;
+    if (is_silent()) break;
   }
   end_knock();
   if (stored && changes == 2) throw has_other_writer();
@@ -84,7 +84,7 @@ void HeadObject::end_knock() {
 
 std::string HeadObject::read_knock() {
   constexpr std::uint64_t kKnockBytesMax = 64;
-  return bucket::peek(session_, knock_path_, kKnockBytesMax).value_or("");
+  return bucket::peek(session_, knock_path_, kKnockBytesMax).value_or(bucket::Piece()).bytes;
 }
 
 bool HeadObject::needs_write() {
@@ -93,10 +93,12 @@ bool HeadObject::needs_write() {
   lookout_.next_look = now + kKnockLookInterval;
   if (const std::string seen = read_knock(); std::exchange(lookout_.knock, seen) != seen)
     lookout_.answers_until = now + (seen.empty() ? 2 * kHeadWatchTime : kKnockAnswerTimeMax);
-  if (now < lookout_.answers_until) return true;
-  if (now - seen_at_ < 2 * kIdleSaveInterval) return false;
-  seen_at_ = now;
-  return !bucket::is_known_to_exist(session_, path_);
+  return now < lookout_.answers_until;
+}
+
+bool HeadObject::is_unchanged() {
+  const auto stored = bucket::peek(session_, path_, 1);
+  return stored && stored->etag == version_.etag;
 }
 
 void HeadObject::write(const std::string& bytes) {

@@ -24,8 +24,10 @@ class HeadObject {
   std::string acquire();
   // Throws bucket::Full or HeadOutdated if the caller has to begin again with acquire().
   void write(const std::string& bytes);
-  // Whether another archiver is watching the head, or the head is gone.
+  // Whether another archiver is watching the head.
   bool needs_write();
+  // Whether the bucket still has the version that this object has last read or written.
+  bool is_unchanged();
   void announce_stop() { is_stopping_ = true; }
   Failure has_other_writer() const;
 

@@ -28,6 +28,12 @@ constexpr std::uint64_t kResentBytesMax = 4 << 20;
 constexpr int kRemovalsPerHead = 16;
 // A full bucket takes no new entries, so nothing is more urgent than the removals.
 constexpr int kRemovalsWhenFull = 1000;
+// A listing costs as much as about twelve reads, so a few objects are measured one by one.
+constexpr std::size_t kMeasuredByReadsMax = 4;
+
+std::string name_of_object(const std::string& path) {
+  return path.substr(path.rfind('/') + 1);
+}
 
 class BucketStore final : public ArchiveStore {
  public:
@@ -45,18 +51,32 @@ class BucketStore final : public ArchiveStore {
 
   storage::Disk& disk() override { return bucket::disk_for(environment_, dir_); }
   std::uint64_t size_of(const std::string& path) override {
-    const std::string name = path.substr(path.rfind('/') + 1);
+    const std::string name = name_of_object(path);
     if (name == "archive") return log_.size();
     if (!sizes_.contains(name)) sizes_ = bucket::list(session_, bucket::Path::of(dir_));
     return sizes_[name];
   }
-  bool has_file(const std::string& path) override {
-    return bucket::is_known_to_exist(session_, bucket::Path::of(path));
+  std::vector<std::uint64_t> measure(const std::vector<std::string>& paths) override {
+    std::map<std::string, std::uint64_t> found;
+    if (paths.size() > kMeasuredByReadsMax) {
+      found = bucket::list(session_, bucket::Path::of(dir_),
+                           {name_of_object(paths.front()), name_of_object(paths.back())});
+    } else {
+      for (const std::string& path : paths) {
+        if (const auto piece = bucket::peek(session_, bucket::Path::of(path), 1))
+          found[name_of_object(path)] = piece->object_bytes;
+      }
+    }
+    std::vector<std::uint64_t> sizes;
+    sizes.reserve(paths.size());
+    for (const std::string& path : paths) sizes.push_back(found[name_of_object(path)]);
+    return sizes;
   }
+  bool has_head(const ArchiveHead& /*head*/) override { return head_.is_unchanged(); }
 
   void await_other_writer() override { found_ = head_.acquire(); }
 
-  void resume(const Archive& archive) override {
+  bool resume(const Archive& archive) override {
     if (!archive.has_log_in_head()) {
       throw Failure(dir_ +
                     " is a copy of an archive in a folder, and can't be continued in a bucket. "
@@ -65,7 +85,7 @@ class BucketStore final : public ArchiveStore {
     const std::string found = std::exchange(found_, {});
     if (found.empty()) throw head_.has_other_writer();
     log_ = decode_archive_head(found, archive_head_path(dir_)).log.value_or("");
-    if (found == encode(archive.head(), log_)) return;
+    if (found == encode(archive.head(), log_)) return true;
     head_.acquire();  // throws if the change is another archiver's
     throw HeadOutdated(archive_head_path(dir_) + " has changed while it was being read");
   }
@@ -74,11 +94,16 @@ class BucketStore final : public ArchiveStore {
     return head.last >= head.log &&
            (log_.size() >= kLogObjectBytes || resent_bytes_ >= kResentBytesMax);
   }
-  void begin_log(const ArchiveHead& head, const ArchiveLogHeader& header) override {
-    if (head.log)
-      bucket::Write(session_, bucket::Path::of(log_file_path(dir_, head.log, head.last))).put(log_);
+  std::optional<ClosedLog> begin_log(const ArchiveHead& head,
+                                     const ArchiveLogHeader& header) override {
+    std::optional<ClosedLog> closed;
+    if (head.log) {
+      closed = {log_file_path(dir_, head.log, head.last), log_.size(), head.last};
+      bucket::Write(session_, bucket::Path::of(closed->path)).put(log_);
+    }
     log_ = encode(header);
     resent_bytes_ = 0;
+    return closed;
   }
   void append(const ArchiveHead& /*head*/, std::string_view block) override { log_ += block; }
   void write_head(const ArchiveHead& head) override {

@@ -50,11 +50,38 @@ class FolderStore final : public ArchiveStore {
   std::uint64_t size_of(const std::string& path) override {
     return or_throw(or_throw(disk_.open(path, storage::OpenMode::kRead))->size());
   }
-  bool has_file(const std::string& path) override { return exists(disk_, path); }
+  std::vector<std::uint64_t> measure(const std::vector<std::string>& paths) override {
+    std::vector<std::uint64_t> sizes;
+    sizes.reserve(paths.size());
+    for (const std::string& path : paths) {
+      auto file = disk_.open(path, storage::OpenMode::kRead);
+      const bool is_missing = !file && file.error().kind == storage::IoError::Kind::kNotFound;
+      sizes.push_back(is_missing ? 0 : or_throw(or_throw(std::move(file))->size()));
+    }
+    return sizes;
+  }
+  bool has_head(const ArchiveHead& head) override {
+    expect_in_place();
+    try {
+      const ArchiveHead stored = read_archive_head(disk_, dir_);
+      return stored.last == head.last && stored.complete_ms == head.complete_ms;
+    } catch (const Damage&) {
+      return false;
+    }
+  }
+
+  // An open file stays writable wherever it goes, while a path may lead to another folder at any
+  // time. So the two are compared before each change.
+  void expect_in_place() const override {
+    if (!newest_.file) return;
+    expect_at(*newest_.file, newest_.path);
+    if (or_throw(newest_.file->size()) < newest_.bytes)
+      throw ArchiveLost(newest_.path + " was cut off");
+  }
 
   // Prepares to continue an archive, by removing the files that a crashed archiver wrote but never
   // committed. Uncommitted bytes at the end of the log file are overwritten by later appends.
-  void resume(const Archive& archive) override {
+  bool resume(const Archive& archive) override {
     if (archive.has_log_in_head()) {
       throw Failure(dir_ +
                     " is a copy of an archive in a bucket, and can't be continued in a folder. "
@@ -70,29 +97,33 @@ class FolderStore final : public ArchiveStore {
           name.ends_with("base" + std::string(kBaseDraftSuffix)) || name.ends_with(".entries.tmp");
       if (is_draft) or_throw(disk_.remove(dir_ + "/" + name));
     }
-    if (!head.log) return;
-    const std::string path = log_file_path(dir_, head.log);
-    const bool exists = std::ranges::count(files.logs, head.log, &LogFile::first) > 0;
-    if (!exists || size_of(path) < head.log_bytes) throw Damage(path + " is missing or cut off.");
-    log_ = or_throw(disk_.open(path, storage::OpenMode::kWrite));
+    newest_ = {};
+    const std::string path = head.log ? log_file_path(dir_, head.log) : archive_head_path(dir_);
+    if (measure({path}).front() < head.log_bytes) return false;
+    newest_ = {or_throw(disk_.open(path, storage::OpenMode::kWrite)), path, head.log_bytes};
+    return true;
   }
 
   bool is_log_full(const ArchiveHead& head) const override {
     return head.log_bytes >= kLogFileBytes;
   }
-  void begin_log(const ArchiveHead& /*head*/, const ArchiveLogHeader& header) override {
-    const std::string path = log_file_path(dir_, header.first);
-    const std::string temporary = path + std::string(storage::kTemporarySuffix);
-    auto file = written(storage::write_temporary(disk_, temporary, encode(header), 0));
-    written(storage::rename_durably(disk_, temporary, path));
-    log_ = std::move(file);
+  std::optional<ClosedLog> begin_log(const ArchiveHead& head,
+                                     const ArchiveLogHeader& header) override {
+    std::optional<ClosedLog> closed;
+    if (head.log && newest_.file)
+      closed = {newest_.path, or_throw(newest_.file->size()), head.last};
+    newest_ = create(log_file_path(dir_, header.first), encode(header));
+    return closed;
   }
   void append(const ArchiveHead& head, std::string_view block) override {
-    written(log_->write_at(head.log_bytes, block));
-    written(log_->sync());
+    expect_in_place();
+    written(newest_.file->write_at(head.log_bytes, block));
+    written(newest_.file->sync());
+    newest_.bytes = head.log_bytes + block.size();
   }
   void write_head(const ArchiveHead& head) override {
-    written(storage::create_durably(disk_, archive_head_path(dir_), encode(head)));
+    OpenFile stored = create(archive_head_path(dir_), encode(head));
+    if (!head.log) newest_ = std::move(stored);
   }
 
   storage::SnapshotDraft draft_base(std::string_view name) override {
@@ -100,21 +131,47 @@ class FolderStore final : public ArchiveStore {
         disk_, fmt::format("{}/{}{}", dir_, name, kBaseDraftSuffix)));
   }
   void publish_base(storage::SnapshotDraft& draft, const std::string& path) override {
+    expect_in_place();
+    expect_at(draft.file(), draft.path());
     written(draft.publish(path));
   }
   // Syncs after each removal, so that the order of the removals survives a power loss.
   void remove(std::vector<std::string> paths, bool /*is_full*/) override {
     for (const std::string& path : paths) {
+      expect_in_place();
       or_throw(disk_.remove(path));
       or_throw(disk_.sync_dir(dir_));
     }
   }
 
  private:
+  struct OpenFile {
+    std::unique_ptr<storage::File> file = nullptr;
+    std::string path = {};
+    std::uint64_t bytes = 0;
+  };
+
+  static void expect_at(storage::File& file, const std::string& path) {
+    if (!file.is_at(path)) throw ArchiveLost(path + " was removed, moved or replaced");
+  }
+
+  // Creates or replaces a file atomically. The folder may be switched during the sync, so it is
+  // checked again afterwards. A switch after that check makes the renaming fail.
+  OpenFile create(const std::string& path, const std::string& bytes) {
+    expect_in_place();
+    const std::string temporary = path + std::string(storage::kTemporarySuffix);
+    auto file = storage::write_temporary(disk_, temporary, bytes, 0);
+    expect_in_place();
+    OpenFile created{written(std::move(file)), path, bytes.size()};
+    expect_at(*created.file, temporary);
+    written(storage::rename_durably(disk_, temporary, path));
+    return created;
+  }
+
   storage::Disk& disk_;
   std::string dir_;
   std::unique_ptr<storage::Lock> lock_;
-  std::unique_ptr<storage::File> log_;
+  OpenFile newest_;  // the newest log file; while there is none, the head
 };
 
 }  // namespace

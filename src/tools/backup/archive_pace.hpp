@@ -14,7 +14,7 @@ struct ArchivePace {
   Duration poll_pause;
   Duration sync_interval;   // between saves of new entries; zero: after each poll
   Duration idle_interval;   // between saves that only move the archive's end
-  Duration check_interval;  // between looks for the newest base backup
+  Duration check_interval;  // between read-backs of the archive
   Duration prune_interval;
   Duration full_pause_max;  // between attempts to write while there is no room
 

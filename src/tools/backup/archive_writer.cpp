@@ -31,25 +31,16 @@ std::uint64_t in_ms(Duration time) {
   return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
 }
 
-// Whether the log files lead from `base` to the newest one, which begins at `newest_log`. The names
-// in a folder don't say where a file ends, so only the first file is checked there.
-bool has_log_after(const BaseFile& base, const std::vector<LogFile>& logs, Index newest_log) {
-  Index next = base.index.next();
-  for (const LogFile& log : logs) {
-    if (log.first <= next) next = std::max(next, log.last ? log.last->next() : newest_log);
-  }
-  return next >= newest_log;
-}
-
 }  // namespace
 
 ArchiveWriter::ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir,
-                             std::optional<Duration> keep, std::optional<std::uint64_t> bytes_max)
+                             std::optional<Duration> keep, std::optional<std::uint64_t> bytes_max,
+                             LostEnd lost_end)
     : store_(std::move(store)), dir_(std::move(dir)) {
   head_.keep_ms = in_ms(kDefaultKeep);
   const bool is_new = !is_archive(store_->disk(), dir_);
   try {
-    if (!is_new) open_existing();
+    if (!is_new) open_existing(lost_end);
   } catch (const Damage& error) {
     throw Damage(std::string(error.what()) +
                  " Nothing can be added to this archive: keep it for restores, and "
@@ -62,13 +53,10 @@ ArchiveWriter::ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string di
 
 void ArchiveWriter::reopen() {
   const ArchiveHead settings = head_;
-  base_.reset();
-  gap_end_ = {};
-  log_bytes_since_base_ = 0;
   is_head_stored_ = false;
   for (bool is_open = false; !is_open;) {
     try {
-      open_existing();
+      open_existing(LostEnd::kBridged);
       is_open = true;
     } catch (const HeadOutdated&) {  // NOLINT(bugprone-empty-catch): the loop reads it again
     }
@@ -79,35 +67,28 @@ void ArchiveWriter::reopen() {
   head_.oldest_base = std::max(head_.oldest_base, settings.oldest_base);
 }
 
-void ArchiveWriter::open_existing() {
+void ArchiveWriter::open_existing(LostEnd lost_end) {
+  store_->expect_in_place();
   store_->await_other_writer();
-  const Archive archive = read();
+  Archive archive = read();
   if (archive.head_damage()) throw Damage(*archive.head_damage());
   head_ = archive.head();
-  store_->resume(archive);
-  if (!archive.gaps().empty()) gap_end_ = archive.gaps().back().first;
-  find_base(list_files());
-}
-
-void ArchiveWriter::check_files() {
-  if (base_ && !store_->has_file(base_->path)) find_base(list_files());
-  if (bucket::is_url(dir_) || !head_.log) return;
-  // Appends to a removed file succeed, so they would not show the loss.
-  const std::string log = log_file_path(dir_, head_.log);
-  if (!store_->has_file(log)) throw Damage(log + " is missing.");
-}
-
-void ArchiveWriter::find_base(const ArchiveFiles& files) {
-  if (files.bases.empty() || files.bases.back().index < head_.oldest_base ||
-      !has_log_after(files.bases.back(), files.logs, head_.log))
-    return base_.reset();
-  if (base_ && base_->path == files.bases.back().path) return;
-  base_ = files.bases.back();
-  base_bytes_ = store_->size_of(base_->path);
-  log_bytes_since_base_ = 0;
-  for (const LogFile& log : files.logs) {
-    if (log.first > base_->index) log_bytes_since_base_ += store_->size_of(log.path);
+  if (!store_->resume(archive)) {
+    if (lost_end == LostEnd::kRefused)
+      throw Damage(log_file_path(dir_, head_.log) + " is missing or cut off.");
+    begin_log(head_.last.next());
+    write_head();
+    archive = read();
   }
+  const std::vector<BaseFile> bases = list_files().bases;
+  const bool has_any = !bases.empty() && bases.back().index >= head_.oldest_base;
+  chain_ = RestoreChain(*store_, archive, has_any ? std::optional(bases.back()) : std::nullopt);
+  log_bytes_since_base_ = chain_.log_bytes() + head_.log_bytes;
+}
+
+std::optional<std::string> ArchiveWriter::read_back() {
+  if (!store_->has_head(head_)) write_head();
+  return chain_.read_back(*store_);
 }
 
 // Lists the archive's files. In a bucket, the newest log file is embedded in the head object (named
@@ -128,7 +109,7 @@ ArchiveLogHeader ArchiveWriter::skip_to(Index first, std::uint64_t cluster,
   begin_log(first);
   head_.last_checksum = skipped_checksum;
   write_head();
-  gap_end_ = first;
+  chain_.cut_after(first.prev());
   return gap;
 }
 
@@ -163,16 +144,18 @@ void ArchiveWriter::append(std::string_view entries, std::uint64_t complete_ms) 
 
 bool ArchiveWriter::needs_base() const {
   if (!head_.log) return false;
-  if (!has_base()) return true;
+  const std::optional<BaseFile>& base = chain_.base();
+  if (!base) return true;
+  const std::uint64_t base_bytes = chain_.base_bytes();
   const auto age_ms = std::clamp(head_.keep_ms / kBasesInKeep, kBaseAgeMinMs, kBaseAgeMaxMs);
   std::uint64_t log_bytes = std::max(
       std::clamp(store_->disk().space(dir_).free, kLogBytesOnFullDiskMin, kLogBytesPerBaseMin),
-      kLogBytesPerBaseByte * base_bytes_);
+      kLogBytesPerBaseByte * base_bytes);
   if (head_.bytes_max != 0) {
-    log_bytes = std::min(log_bytes, std::max(head_.bytes_max / kBasesInLimit, base_bytes_ / 2));
+    log_bytes = std::min(log_bytes, std::max(head_.bytes_max / kBasesInLimit, base_bytes / 2));
   }
-  return head_.last > base_->index &&
-         (head_.complete_ms > base_->time_ms + age_ms || log_bytes_since_base_ > log_bytes);
+  return head_.last > base->index &&
+         (head_.complete_ms > base->time_ms + age_ms || log_bytes_since_base_ > log_bytes);
 }
 
 storage::SnapshotDraft ArchiveWriter::draft_base(std::string_view name) const {
@@ -190,9 +173,9 @@ void ArchiveWriter::add_base(storage::SnapshotDraft& draft, const BackupSummary&
 void ArchiveWriter::note_base(const BackupSummary& backup) {
   const Index index = backup.file.meta.last.index;
   const std::uint64_t time_ms = backup.state.cluster_time_ms;
-  base_ = {index, time_ms, base_file_path(dir_, index, time_ms)};
+  const std::string path = base_file_path(dir_, index, time_ms);
+  chain_.add_base({index, time_ms, path}, store_->measure({path}).front());
   if (!backup.is_newer) note_offset({time_ms, backup.state.clock_offset_ms});
-  base_bytes_ = backup.file_bytes;
   log_bytes_since_base_ = 0;
   end_log_file();
 }
@@ -205,7 +188,7 @@ void ArchiveWriter::end_log_file() {
 
 ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std::size_t& oldest) {
   // Sum the file sizes from newest to oldest, after reserving space for the next base backup.
-  std::uint64_t bytes = base_bytes_;
+  std::uint64_t bytes = chain_.base_bytes();
   std::size_t log = files.logs.size();
   for (std::size_t base = files.bases.size(); base-- > oldest;) {
     bytes += store_->size_of(files.bases[base].path);
@@ -228,8 +211,10 @@ ArchiveWriter::SizeState ArchiveWriter::fit_limit(const ArchiveFiles& files, std
 // of the two clocks jumps ahead.
 ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_t cluster_ms,
                                               bool is_full) {
-  const ArchiveFiles files = list_files();
-  find_base(files);
+  ArchiveFiles files = list_files();
+  // A later base backup may come from an overtaken archiver. It must not displace the chain.
+  if (const auto& own = chain_.base())
+    std::erase_if(files.bases, [&](const BaseFile& base) { return base.path > own->path; });
   spare_bytes_ = head_.bytes_max;
   if (files.bases.empty()) return SizeState::kEnough;
   const std::uint64_t end_ms =
@@ -241,6 +226,8 @@ ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_
     ++needed;
   }
   const SizeState size_state = head_.bytes_max == 0 ? SizeState::kEnough : fit_limit(files, needed);
+  // A base backup that was cut off does not make the older ones needless.
+  while (needed > 0 && !is_whole_base(store_->disk(), files.bases[needed].path)) --needed;
   // Base backups are removed first, so that none is left without the log files that follow it.
   std::vector<std::string> unneeded;
   unneeded.reserve(needed);
@@ -258,7 +245,8 @@ ArchiveWriter::SizeState ArchiveWriter::prune(std::uint64_t now_ms, std::uint64_
 }
 
 void ArchiveWriter::begin_log(Index first) {
-  store_->begin_log(head_, {head_.cluster, first, head_.last, head_.complete_ms});
+  const ArchiveLogHeader header{head_.cluster, first, head_.last, head_.complete_ms};
+  if (auto closed = store_->begin_log(head_, header)) chain_.add_log(std::move(*closed));
   head_.last = first.prev();
   head_.log = first;
   head_.log_bytes = kArchiveLogHeaderBytes;

@@ -8,7 +8,7 @@
 
 #include "base/time.hpp"
 #include "storage/snapshot/snapshot_draft.hpp"
-#include "tools/backup/archive_store.hpp"
+#include "tools/backup/restore_chain.hpp"
 
 namespace holdfast::tools {
 
@@ -28,18 +28,25 @@ class ArchiveWriter {
     kTooSmall,      // too small even for the newest base backup, its log and the next base backup
   };
 
+  // What to do with an existing archive whose newest log file is missing or cut off.
+  enum class LostEnd : std::uint8_t {
+    kRefused,
+    kBridged,  // go on with a new log file, which needs a new base backup
+  };
+
   // Creates the archive if necessary. If `keep` or `bytes_max` is omitted, the value stored in the
   // archive applies.
   //
   // Changed limits apply at once, but are not written until the next append(). So lowering the
   // limits works even on a full disk, and prune() can then free space.
   ArchiveWriter(std::unique_ptr<ArchiveStore> store, std::string dir, std::optional<Duration> keep,
-                std::optional<std::uint64_t> bytes_max = {});
+                std::optional<std::uint64_t> bytes_max = {}, LostEnd lost_end = LostEnd::kRefused);
   // Resets this writer to the archive's durable state. REQUIRES: no draft of a base backup exists.
   void reopen();
   // Whether a write of the head ended with an exception, so that head() may not be stored.
   bool needs_reopening() const { return is_writing_; }
-  // See ArchiveStore for these two.
+  // See ArchiveStore for these three.
+  void expect_in_place() const { store_->expect_in_place(); }
   bool stand_by() { return store_->stand_by(); }
   void announce_stop() {
     store_->announce_stop();
@@ -64,12 +71,14 @@ class ArchiveWriter {
     if (head_.offsets.note(step)) is_head_stored_ = false;
   }
 
-  // Whether a base backup exists after the last gap, so that the newest entry can be restored.
-  bool has_base() const { return base_ && base_->index.next() >= gap_end_; }
-  // Updates has_base() if someone else has removed the newest base backup. prune() does that too.
-  void check_files();
-  // Whether entries are missing, either within the log or because it begins after entry 1.
-  bool has_gap() const { return gap_end_ > Index(1); }
+  // Whether a base backup and an unbroken log lead to the newest entry, so that it can be restored.
+  bool has_base() const { return chain_.base().has_value(); }
+  // Checks that the archive's path still has the files that has_base() relies on. Returns the path
+  // of one that is missing or has changed. A lost head is written again.
+  std::optional<std::string> read_back();
+  bool has_unread_logs() const { return chain_.has_unread_logs(); }  // see RestoreChain
+  // Whether the log is unbroken from entry 1 on, and has never had a base backup.
+  bool has_only_whole_log() const { return chain_.first() == Index(1); }
   // Whether a new base backup is due, because the last one is old or much log follows it.
   bool needs_base() const;
   // Creates a temporary file (a draft) for add_base(). Concurrent drafts need different names.
@@ -90,9 +99,8 @@ class ArchiveWriter {
   bool needs_pruning() const { return head_.bytes_max != 0 && spare_bytes_ == 0; }
 
  private:
-  void open_existing();
+  void open_existing(LostEnd lost_end);
   ArchiveFiles list_files() const;
-  void find_base(const ArchiveFiles& files);
   // Advances `oldest`, the position of the first base backup to keep, until --max-size is met.
   SizeState fit_limit(const ArchiveFiles& files, std::size_t& oldest);
   void begin_log(Index first);  // takes effect with the next write_head()
@@ -104,9 +112,7 @@ class ArchiveWriter {
   bool is_writing_ = false;
   bool is_head_stored_ = false;
   storage::Compressor compressor_;
-  Index gap_end_;                 // the first entry after the newest gap
-  std::optional<BaseFile> base_;  // the newest base backup
-  std::uint64_t base_bytes_ = 0;
+  RestoreChain chain_;
   std::uint64_t log_bytes_since_base_ = 0;
   std::uint64_t spare_bytes_ = 0;  // bytes to append before --max-size is checked again
 };

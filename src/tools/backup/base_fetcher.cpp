@@ -37,7 +37,7 @@ void BaseFetcher::hurry() {
 // The other task sets the id first, so a new time never appears with an old id.
 BaseProgress BaseFetcher::progress() const {
   const Instant until = shared_.progress_until;
-  return {shared_.attempt_id, until};
+  return {shared_.attempt_id, until, last_failure_};
 }
 
 void BaseFetcher::start() {
@@ -112,7 +112,7 @@ bool BaseFetcher::take_result() {
 // Fetching a snapshot instead would leave a gap. The shard would own slots before it has a base
 // backup, and the store could not be restored to a time in between.
 bool BaseFetcher::try_add_first_state() {
-  if (!archive_.head().last || archive_.has_gap()) return false;
+  if (!archive_.head().last || !archive_.has_only_whole_log()) return false;
   const Archive log = archive_.read();
   if (log.first_entry() != Index(1)) return false;
   Replay replay(kv::StateMachine(), {}, archive_.dir());

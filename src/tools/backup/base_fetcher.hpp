@@ -27,7 +27,6 @@ class BaseFetcher {
   // Whether a fetched base backup waits for the archived log to reach its last entry.
   bool awaits_log() const { return shared_.awaited > archive_.head().last.value(); }
   BaseProgress progress() const;
-  const std::string& last_failure() const { return last_failure_; }  // empty after a success
 
  private:
   static constexpr Duration kRetryMin = std::chrono::seconds(1);
@@ -59,7 +58,7 @@ class BaseFetcher {
   std::unique_ptr<Task> task_;
   Instant not_before_;
   Duration retry_pause_ = kRetryMin;
-  std::string last_failure_;
+  std::string last_failure_;  // empty after a success
 };
 
 }  // namespace holdfast::tools

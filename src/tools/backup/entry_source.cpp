@@ -186,7 +186,8 @@ EntrySource::Delivery EntrySource::read(Link& link, const ArchivePosition& head,
   is_caught_up_ = answer.last >= answer.commit;
   return {.entries = std::move(answer.entries),
           .complete_ms = is_caught_up_ ? confirmed_ms : 0,
-          .skip_to = {}};
+          .skip_to = {},
+          .commit = answer.commit};
 }
 
 void EntrySource::note_success(const Link& link, const ArchivePosition& head) {

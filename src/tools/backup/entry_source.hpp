@@ -11,8 +11,8 @@ namespace holdfast::tools {
 
 // The head that an archive will have when all fetched entries are saved.
 struct ArchivePosition : ArchiveHead {
-  // If the archive can't restore that position now, this option of RAFT ENTRIES tells the nodes
-  // why; see replica::EntriesRequest.
+  // If the archive can't restore the whole store at that position now, this option of RAFT ENTRIES
+  // tells the nodes why; see replica::EntriesRequest.
   Words caveat = {};
 };
 
@@ -29,6 +29,7 @@ class EntrySource {
     std::uint64_t cluster = 0;
     std::uint64_t skipped_checksum = 0;  // of the entry before `skip_to`, if the node has it
     OffsetHistory::Step offset = {};     // from the status of the node
+    Index commit = {};                   // the node's commit index
   };
 
   // With `from_birth`, a new archive begins with the cluster's first entry if the node has it.

@@ -17,7 +17,7 @@ constexpr std::size_t kHeldEntryBytesMax = 2 << 20;
 }  // namespace
 
 LogCopier::LogCopier(Environment& environment, Cluster& cluster, ArchiveWriter& archive,
-                     ArchiveHealth& health, SaveRounds& rounds, const ShardDuty* duty)
+                     LogHealth& health, SaveRounds& rounds, const ShardDuty* duty)
     : environment_(environment),
       cluster_(cluster),
       archive_(archive),
@@ -27,7 +27,8 @@ LogCopier::LogCopier(Environment& environment, Cluster& cluster, ArchiveWriter& 
       source_(environment, cluster, duty != nullptr && duty->from_birth) {}
 
 LogCopier::Copied LogCopier::copy(bool is_urgent) {
-  SaveRounds::Poll round{.asked_at = environment_.now(), .saved_as_of = health_.saved_as_of()};
+  SaveRounds::Poll round{.asked_at = environment_.now(),
+                         .saved_as_of = health_.standing().saved_as_of};
   const bool confirms = is_urgent || round.asked_at >= confirm_due_;
   const EntrySource::Delivery delivery = poll(confirms);
   if (delivery.skip_to) {
@@ -50,10 +51,25 @@ LogCopier::Copied LogCopier::copy(bool is_urgent) {
     save(delivery.complete_ms);
     rounds_.note_saved(round, environment_.now());
   }
-  if (copied.is_confirmed) health_.note_saved_as_of(round.asked_at);
-  if (copied.has_written || is_confirmed) health_.note_advance(environment_.now());
+  if (copied.is_confirmed) {
+    health_.note_saved_as_of(round.asked_at);
+    goal_.reset();
+  } else if (is_confirmed) {
+    health_.note_current();
+  } else if (copied.has_written) {
+    health_.note_advance();
+    if (copied.is_much) note_backlog({delivery.commit, round.asked_at});
+  }
   if (is_confirmed) confirm_due_ = environment_.now() + kConfirmInterval;
   return copied;
+}
+
+// Under heavy writes, the archiver may never reach the newest entry, so no node confirms it. Then
+// the archive is complete up to an earlier time once it has passed the commit index of that time.
+void LogCopier::note_backlog(Goal present) {
+  if (goal_ && archive_.head().last < goal_->commit) return;
+  if (goal_) health_.note_saved_as_of(goal_->asked_at);
+  goal_ = present;
 }
 
 ArchivePosition LogCopier::position() {
@@ -63,8 +79,8 @@ ArchivePosition LogCopier::position() {
     position.last = position.last.plus(held_.count);
     position.last_checksum = held_.last_checksum;
   }
-  if (!archive_.has_base())
-    position.caveat = {"NOBASE", std::to_string(health_.take_progressing_attempt())};
+  if (const auto objection = health_.take_objection())
+    position.caveat = {"NOBASE", std::to_string(*objection)};
   return position;
 }
 

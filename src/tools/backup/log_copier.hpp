@@ -21,8 +21,8 @@ class LogCopier {
   };
 
   // `duty` is null unless the cluster is known to be a shard.
-  LogCopier(Environment& environment, Cluster& cluster, ArchiveWriter& archive,
-            ArchiveHealth& health, SaveRounds& rounds, const ShardDuty* duty);
+  LogCopier(Environment& environment, Cluster& cluster, ArchiveWriter& archive, LogHealth& health,
+            SaveRounds& rounds, const ShardDuty* duty);
 
   // Asks the cluster once, and saves if that is due or `is_urgent`.
   Copied copy(bool is_urgent);
@@ -37,6 +37,13 @@ class LogCopier {
     std::uint64_t last_checksum = 0;
   };
 
+  // The cluster's commit index at some time.
+  struct Goal {
+    Index commit;
+    Instant asked_at;
+  };
+
+  void note_backlog(Goal present);
   ArchivePosition position();
   EntrySource::Delivery poll(bool confirms);
   void hold(const std::string& entries);
@@ -47,11 +54,12 @@ class LogCopier {
   Environment& environment_;
   Cluster& cluster_;
   ArchiveWriter& archive_;
-  ArchiveHealth& health_;
+  LogHealth& health_;
   SaveRounds& rounds_;
   const ShardDuty* duty_;
   EntrySource source_;
   Held held_;
+  std::optional<Goal> goal_;
   Instant confirm_due_;
   HourlyWarning of_wrong_clock_;
   HourlyWarning of_other_cluster_;

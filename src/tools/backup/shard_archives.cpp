@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/patience.hpp"
+#include "tools/backup/archive_store.hpp"
 #include "tools/backup/store_archive.hpp"
 #include "tools/bucket/bucket_disk.hpp"
 #include "tools/common/values.hpp"
@@ -32,14 +33,17 @@ std::uint64_t generation_in(const client::ShardMap::Shard& shard) {
 // If --keep or --max-size is omitted, its value is read from the home shard's archive. So new
 // shards are archived with the same limits as the home shard.
 ShardArchivers::ShardArchivers(Environment& environment, const Endpoints& endpoints,
-                               client::Group known, ArchiveOptions options, Keep keep)
+                               client::Group known, ArchiveOptions options, StoreHealth& health,
+                               Keep keep)
     : environment_(environment),
       endpoints_(endpoints),
       known_(std::move(known)),
       options_(std::move(options)),
+      health_(health),
       keep_(std::move(keep)),
       disk_(bucket::disk_for(environment, options_.dir)),
       begun_at_(environment.now()) {
+  health_.expect({});
   if (!bucket::is_url(options_.dir)) {
     auto lock = disk_.lock(options_.dir + "/shards.lock");
     if (!lock && lock.error().kind == storage::IoError::Kind::kLocked)
@@ -53,27 +57,28 @@ ShardArchivers::ShardArchivers(Environment& environment, const Endpoints& endpoi
   if (!options_.bytes_max) options_.bytes_max = home.bytes_max;
 }
 
-int ShardArchivers::run() {
+void ShardArchivers::run(HealthReporter& reporter) {
   try {
     for (;; environment_.pause(kStoreLookInterval)) {
       look_at_store();
       check_tasks();
-      if (options_.when_working && has_common_moment())
-        std::exchange(options_.when_working, nullptr)();
+      check_first_head();
+      reporter.report();
     }
   } catch (const Interrupted&) {
     environment_.forget_interruption();
+  } catch (const ArchiveLost&) {
+    for (Running& running : running_ | std::views::values) running.duty.is_dismissed = true;
+    throw;
   }
   // Check the shard map once more before stopping. A shard that was just added may already own
   // slots, so the archive needs that shard's log too.
   if (!running_.empty()) look_at_store();
-  int exit_code = running_.empty() ? 1 : 0;
   for (Running& running : running_ | std::views::values) running.duty.is_stopping = true;
   for (Running& running : running_ | std::views::values) {
     running.task->join();
-    exit_code = std::max(exit_code, running.exit_code);
+    if (!running.loss.empty()) throw Failure(running.loss);
   }
-  return exit_code;
 }
 
 void ShardArchivers::check_tasks() {
@@ -82,19 +87,23 @@ void ShardArchivers::check_tasks() {
     throw Failure("the archive has not advanced (--max-stall): " + trouble_);
   for (Running& running : running_ | std::views::values) {
     if (!running.task->is_done()) continue;
+    if (!running.loss.empty()) throw ArchiveLost(running.loss);
     if (!running.failed_at) running.failed_at = now;
     if (now - *running.failed_at >= stretched(kFailedTaskGrace)) running.task->join();
   }
 }
 
-bool ShardArchivers::has_common_moment() const {
-  Instant from = Instant::min();
-  Instant until = Instant::max();
-  for (const Running& running : running_ | std::views::values) {
-    from = std::max(from, running.duty.restorable.from.load());
-    until = std::min(until, running.duty.restorable.until.load());
+// Readers need the head in the archive's own folder. After shard 1 was replaced, no task reads that
+// file back, and nobody can write it again.
+void ShardArchivers::check_first_head() {
+  constexpr auto kInterval = std::chrono::seconds(10);
+  if (environment_.now() < first_head_due_) return;
+  first_head_due_ = environment_.now() + kInterval;
+  try {
+    read_archive_head(disk_, options_.dir);
+  } catch (const Damage& damage) {
+    throw ArchiveLost(damage.what());
   }
-  return !running_.empty() && from <= until;
 }
 
 // Fetches the shard map, and starts or stops tasks to match the map. The shards are asked in order,
@@ -200,13 +209,19 @@ void ShardArchivers::follow(Cluster& contact, const client::ShardMap& map) {
   const bool is_from_home = contact.shard() <= kHomeShard;
   const bool is_new_archive =
       running_.empty() && read_archive_head(disk_, options_.dir).cluster == 0;
+  // The verdict learns of a new shard first, because starting its task may take long or fail.
+  std::set<ShardId> shards;
+  for (const client::ShardMap::Shard& shard : map.shards) shards.insert(shard.id);
+  if (!is_from_home)
+    std::ranges::copy(running_ | std::views::keys, std::inserter(shards, shards.end()));
+  health_.expect(shards);
   Store store(environment_, contact, map);
   for (const client::ShardMap::Shard& shard : map.shards) {
     if (shard.cluster == 0 || is_followed(shard)) continue;
     if (running_.contains(shard.id)) {
       const bool is_other_cluster = running_.at(shard.id).cluster != shard.cluster;
       if (is_other_cluster && !is_from_home && shard.id != kHomeShard) continue;
-      running_.at(shard.id).duty.is_replaced = true;
+      running_.at(shard.id).duty.is_dismissed = true;
       running_.erase(shard.id);
     }
     start(shard, store.at(shard.id).group(), is_new_archive);
@@ -236,14 +251,20 @@ void ShardArchivers::start(const client::ShardMap::Shard& shard, client::Group g
   group.consider_those_of(known_);
   Running& running = running_[shard.id];
   running.cluster = shard.cluster;
+  running.duty.shard = shard.id;
   running.duty.generation = generation_in(shard);
   running.duty.from_birth = !is_new_archive && shard.id != kHomeShard;
   running.contact.emplace(environment_, group, endpoints_.access);
   ArchiveOptions options = options_;
   options.dir = choose_folder(shard, running.duty);
+  if (shard.id == kHomeShard && options.dir != options_.dir) first_head_due_ = environment_.now();
   running.task = environment_.spawn([this, &running, options, group](Environment& own) {
     Cluster cluster(own, group, endpoints_.access);
-    running.exit_code = keep_(own, cluster, options, running.duty);
+    try {
+      keep_(own, cluster, options, running.duty);
+    } catch (const ArchiveLost& lost) {
+      running.loss = lost.what();
+    }
   });
 }
 

@@ -31,31 +31,32 @@ class SharedAddresses {
 
 // State shared between ShardArchivers and the task that archives one shard's log.
 struct ShardDuty {
+  ShardId shard;
   std::uint64_t generation = 0;  // rises when the shard is rolled back to older data
   bool from_birth = false;       // archive the shard's log from entry 1, if possible
   // Whether any shard of the store still answers. This matters if the task finds a different
   // cluster at its shard's addresses. If the store answers, the task waits for `holdfast shard
   // replace`. If not, the task fails.
   std::atomic<bool> store_answers = true;
-  std::atomic<bool> is_replaced = false;  // if set, the task stops without fetching final entries
+  std::atomic<bool> is_dismissed = false;  // the task stops without fetching final entries
   std::atomic<bool> is_stopping = false;
-  RestorableTimes restorable;
   SharedAddresses in_map;  // the client addresses of the shard in the last shard map
 };
 
 // Archives each shard's log in its own task, as shards are added, removed and replaced.
 class ShardArchivers {
  public:
-  // Archives one shard's log until the task is told to stop, and returns an exit code.
-  using Keep = std::function<int(Environment&, Cluster&, const ArchiveOptions&, ShardDuty&)>;
+  // Archives one shard's log until the task is told to stop.
+  using Keep = std::function<void(Environment&, Cluster&, const ArchiveOptions&, ShardDuty&)>;
 
   // `known` has the addresses in `endpoints`, and any that were discovered since. REQUIRES: the
   // archive exists.
   ShardArchivers(Environment& environment, const Endpoints& endpoints, client::Group known,
-                 ArchiveOptions options, Keep keep);
+                 ArchiveOptions options, StoreHealth& health, Keep keep);
 
-  // Runs until it is interrupted, and returns the highest exit code. Throws what a task has thrown.
-  int run();
+  // Runs until it is interrupted. Throws what a task or `reporter` has thrown, but no ArchiveLost
+  // after the interruption.
+  void run(HealthReporter& reporter);
 
  private:
   struct Running {
@@ -63,7 +64,7 @@ class ShardArchivers {
     ShardDuty duty;
     std::optional<Cluster> contact;  // used to query the shard map
     std::optional<Instant> failed_at;
-    int exit_code = 1;
+    std::string loss;  // the text of the ArchiveLost with which the task has ended
     std::unique_ptr<Task> task;
   };
 
@@ -78,7 +79,7 @@ class ShardArchivers {
   void start(const client::ShardMap::Shard& shard, client::Group group, bool is_new_archive);
   std::string choose_folder(const client::ShardMap::Shard& shard, ShardDuty& duty);
   void check_tasks();
-  bool has_common_moment() const;
+  void check_first_head();
 
   Environment& environment_;
   const Endpoints& endpoints_;
@@ -87,12 +88,14 @@ class ShardArchivers {
   // Later attempts expect this id, so that the password is not sent to an unrelated cluster.
   std::uint64_t first_met_ = 0;
   ArchiveOptions options_;
+  StoreHealth& health_;
   Keep keep_;
   storage::Disk& disk_;
   std::unique_ptr<storage::Lock> lock_;  // null if the archive is in an S3 bucket
   Instant begun_at_;
   Instant answered_at_;
-  std::string trouble_;  // why the last ask() failed
+  Instant first_head_due_ = Instant::max();  // see check_first_head()
+  std::string trouble_;                      // why the last ask() failed
   std::map<ShardId, Running> running_;
 };
 

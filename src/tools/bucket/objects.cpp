@@ -62,14 +62,15 @@ std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offse
   return Piece{std::move(answer.body), total, answer.header("etag"), answer.header(kWriterHeader)};
 }
 
-std::optional<std::string> peek(Session& session, const Path& path, std::uint64_t size) {
+std::optional<Piece> peek(Session& session, const Path& path, std::uint64_t size) {
   Call call = call_to_read(session, path, 0, size);
   call.expected.emplace_back("AccessDenied");
   const Answer answer = session.call(call);
   // Some servers answer a GET for a folder as if it were an object. That does not count.
   if (answer.header("content-type").contains("directory")) return std::nullopt;
-  if (answer.error == "InvalidRange") return "";
-  return answer.error.empty() ? std::optional(answer.body.substr(0, size)) : std::nullopt;
+  if (answer.error == "InvalidRange") return Piece();
+  if (!answer.error.empty()) return std::nullopt;
+  return Piece{answer.body.substr(0, size), size_of_object(answer).value(), answer.header("etag")};
 }
 
 bool is_known_to_exist(Session& session, const Path& path) {
@@ -127,7 +128,8 @@ std::optional<std::string> Write::put(std::string_view bytes) {
 }
 
 // Fetches pages until IsTruncated is false, because a short or empty page need not be the last.
-std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) {
+std::map<std::string, std::uint64_t> list(Session& session, const Path& folder,
+                                          const NameRange& range) {
   const std::string prefix = folder.key.empty() ? "" : folder.key + "/";
   Call call{.action = "list",
             .path = folder,
@@ -136,6 +138,9 @@ std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) 
                                   {"encoding-type", "url"},
                                   {"list-type", "2"},
                                   {"prefix", prefix}}}};
+  // S3 begins after the given key, and a name's prefix sorts before that name.
+  if (!range.first.empty())
+    call.request.query["start-after"] = prefix + range.first.substr(0, range.first.size() - 1);
   call.is_whole = [](const Answer& answer) {
     return answer.xml.name == "ListBucketResult" &&
            (answer.xml.text_of("IsTruncated") != "true" ||
@@ -155,6 +160,7 @@ std::map<std::string, std::uint64_t> list(Session& session, const Path& folder) 
           parse_unsigned<std::uint64_t>(item.text_of("Size")).value_or(0);
     }
     if (page.text_of("IsTruncated") != "true") return sizes;
+    if (!range.last.empty() && sizes.lower_bound(range.last) != sizes.end()) return sizes;
     call.request.query["continuation-token"] = page.text_of("NextContinuationToken");
   }
 }

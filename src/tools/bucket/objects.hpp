@@ -23,7 +23,7 @@ std::optional<Piece> get(Session& session, const Path& path, std::uint64_t offse
                          std::uint64_t size, const std::string& etag = {});
 // Returns the first `size` bytes, or nothing if the object is missing or may not be read. S3
 // answers alike in both cases unless the user may list the bucket. REQUIRES: size > 0.
-std::optional<std::string> peek(Session& session, const Path& path, std::uint64_t size);
+std::optional<Piece> peek(Session& session, const Path& path, std::uint64_t size);
 // Whether the object exists. Returns false, too, if the user lacks the permission to read it.
 bool is_known_to_exist(Session& session, const Path& path);
 
@@ -62,8 +62,14 @@ inline Headers if_version(const std::string& etag) {
   return {{"if-match", etag}};
 }
 
-// Returns the names directly below a path, with their sizes. Folders have size zero.
-std::map<std::string, std::uint64_t> list(Session& session, const Path& folder);
+struct NameRange {
+  std::string first;
+  std::string last;
+};
+// Returns the names directly below a path, with their sizes. Folders have size zero. With a range,
+// it requests only the pages that cover the range, which may have further names.
+std::map<std::string, std::uint64_t> list(Session& session, const Path& folder,
+                                          const NameRange& range = {});
 // Deletes the object, and returns false if the server refuses. A missing object is no error.
 bool remove(Session& session, const Path& path);
 

@@ -35,6 +35,8 @@ void continue_archive(storage::Disk& disk, Index& durable) {
       backup.file.meta.last.index = next;
       backup.state.cluster_time_ms = 1000 * next.value();
       storage::SnapshotDraft draft = writer.draft_base();
+      const storage::SnapshotEncoder encoder({});
+      or_throw(draft.append(encoder.header() + encoder.footer()));
       writer.add_base(draft, backup);
     }
     writer.prune(UINT64_MAX);
@@ -98,6 +100,7 @@ TEST(Archive, AnyByteOfTheLogOrTheHeadChanges_IsNoticed) {
   Index durable;
   continue_archive(disk, durable);
   for (const std::string& path : disk.paths()) {
+    if (path.contains("/base-")) continue;
     for (std::uint64_t byte = 0; byte < disk.contents(path).size(); ++byte) {
       disk.flip_bit(path, 8 * byte);
       int damaged = 0;
@@ -106,6 +109,96 @@ TEST(Archive, AnyByteOfTheLogOrTheHeadChanges_IsNoticed) {
       disk.flip_bit(path, 8 * byte);
     }
   }
+}
+
+void append_archived_entry(ArchiveWriter& writer) {
+  std::string entries;
+  Writer out(entries);
+  const std::string payload = archived_payload(writer.head().last.next());
+  replica::put_entry_view({Term(1), raft::EntryKind::kCommand, payload}, out);
+  writer.append(entries, 0);
+}
+
+// Adds `count` log files with one entry each to the archive /a, and returns their paths.
+std::vector<std::string> add_log_files(ArchiveWriter& writer, int count) {
+  std::vector<std::string> paths;
+  for (; count > 0; --count) {
+    append_archived_entry(writer);
+    paths.push_back(log_file_path("/a", writer.head().log));
+    writer.end_log_file();
+  }
+  return paths;
+}
+
+class WrittenArchive : public testing::Test {
+ protected:
+  WrittenArchive() {
+    Index durable;
+    continue_archive(disk, durable);
+    open();
+  }
+  void open() {
+    writer.reset();
+    writer.emplace(store_in_folder(disk, "/a"), "/a", std::nullopt);
+  }
+
+  sim::VirtualDisk disk;
+  std::optional<ArchiveWriter> writer;
+};
+
+TEST_F(WrittenArchive, NeededFileIsRemovedOrCutOff_IsNoticedWhileRunningAndAtTheStart) {
+  std::vector<std::string> needed = add_log_files(*writer, 3);
+  needed.push_back(Archive(disk, "/a").bases().back().path);
+  for (const std::string& path : needed) {
+    const std::string whole = disk.contents(path);
+    for (std::size_t size = 0; size <= whole.size(); ++size) {
+      SCOPED_TRACE(path + " " + std::to_string(size));
+      ASSERT_TRUE(writer->has_base());
+      ASSERT_EQ(writer->read_back(), std::nullopt);
+      const bool is_removed = size == whole.size();
+      disk.set_contents(path, whole.substr(0, size));
+      if (is_removed) disk.erase(path);
+      EXPECT_EQ(writer->read_back(), path);
+      EXPECT_FALSE(writer->has_base());
+      open();
+      EXPECT_EQ(writer->has_base(), is_removed && path == needed.back()) << "an older base serves";
+      disk.set_contents(path, whole);
+      open();
+    }
+  }
+}
+
+TEST_F(WrittenArchive, ThousandsOfLogFiles_AreReadBackInSlices) {
+  const std::vector<std::string> paths = add_log_files(*writer, 2500);
+  disk.erase(paths.back());
+  const std::uint64_t before = disk.count("open");
+  EXPECT_EQ(writer->read_back(), std::nullopt);
+  EXPECT_LT(disk.count("open") - before, 1010U);
+  EXPECT_EQ(writer->read_back(), std::nullopt);
+  EXPECT_TRUE(writer->has_unread_logs());
+  EXPECT_EQ(writer->read_back(), paths.back());
+}
+
+TEST_F(WrittenArchive, FolderIsSwitchedToACopy_TheCopyIsNotChanged) {
+  for (const std::string& path : disk.paths()) disk.set_contents(path, disk.contents(path));
+  const std::uint64_t before = disk.changes();
+  EXPECT_THROW(append_archived_entry(*writer), ArchiveLost);
+  EXPECT_THROW(writer->append({}, 100'000), ArchiveLost);
+  EXPECT_THROW(writer->prune(UINT64_MAX, 100'000), ArchiveLost);
+  EXPECT_EQ(disk.changes(), before);
+}
+
+TEST_F(WrittenArchive, HeadIsRemoved_ItIsWrittenAgain) {
+  disk.erase("/a/archive");
+  EXPECT_EQ(writer->read_back(), std::nullopt);
+  EXPECT_EQ(Archive(disk, "/a").last_known(), Index(kLastArchived));
+}
+
+TEST_F(WrittenArchive, NewestBaseIsCutOff_PruningKeepsTheOneBefore) {
+  const std::vector<BaseFile> bases = Archive(disk, "/a").bases();
+  disk.set_contents(bases.back().path, "HOLDSNAP");
+  writer->prune(UINT64_MAX, 100'000);
+  EXPECT_EQ(Archive(disk, "/a").bases().front().path, bases.at(bases.size() - 2).path);
 }
 
 // Release 0.3.0 took an archive's end time from the nodes' wall clocks, so it may be far in the
