@@ -150,8 +150,9 @@ std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
   Reader in(bytes);
   ShardHealth shard;
   FieldReader{in}.read(shard);
-  for (std::string* text : {&shard.tiering_obstacle, &shard.refusal, &shard.page_url}) {
-    if (!in.at_end()) FieldReader{in}.read(*text);
+  if (!in.at_end()) {
+    for (std::string* text : {&shard.tiering_obstacle, &shard.refusal, &shard.page_url})
+      FieldReader{in}.read(*text);
   }
   if (!in.at_end()) FieldReader{in}.read(shard.watches_archive);
   return in.ok() ? std::optional(std::move(shard)) : std::nullopt;

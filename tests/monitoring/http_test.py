@@ -10,7 +10,7 @@ import time
 from harness import HOST, Node, free_port, wait_until
 from harness.marks import not_in, shapeless, started_with
 from monitoring.doctor import await_doctor, keeper, problems
-from monitoring.watching import await_readyz, fetch, get, metrics, shorten_certificate
+from monitoring.watching import await_readyz, fetch, get, metrics, shorten_certificate, url
 
 pytestmark = started_with(listeners=["http"])
 
@@ -131,6 +131,9 @@ class Rights:
         context = ssl.create_default_context(cafile=certs / "ca.crt")
         context.load_cert_chain(certs / "node-1.crt", certs / "node-1.key")
         assert get(shape.entry, "/slowlog", context=context)[0] == 200
+        assert json.loads(get(shape.entry, "/login", context=context)[1])["user"] == "default"
+        facts = json.loads(get(shape.entry, "/status")[1])["members"][shape.entry.id - 1]["facts"]
+        assert facts["page_url"] == url(shape.entry)
 
     def test_RenewedCertificate_ShowsItsEnd(self, new_shape, certs):
         shape = new_shape(certs=certs)

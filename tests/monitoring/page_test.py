@@ -204,13 +204,13 @@ class TestLogins:
         cluster = Cluster(holdfast, 1, listeners=["http"], password="secret")
         audit = Audit(cluster, tmp_path)
         node = cleanup.enter_context(cluster)[1]
-        node.connect().must_all(["SET planted 1", "ACL SETUSER <b>ann on >first ~* +@all"])
+        node.connect().must_all(["SET planted 1", "ACL SETUSER ann<b> on >first ~* +@all"])
         return node, audit
 
     def open_as_ann(self, page: Browser, node: Node) -> None:
         page.open(url(node))
         page.wait_for("#login-note", "need a login")
-        page.log_in("<b>ann", "first")
+        page.log_in("ann<b>", "first")
         page.wait_for("#largest td", "planted")
 
     def test_PageStaysOpen_IsOneLoginUntilTheLogout(self, guarded, page):
@@ -218,9 +218,9 @@ class TestLogins:
 
         def logins() -> list[str]:
             audit.settle()
-            return [line["outcome"] for line in audit.lines(event="login", via="http", user="<b>ann")]
+            return [line["outcome"] for line in audit.lines(event="login", via="http", user="ann<b>")]
         self.open_as_ann(page, node)
-        assert page.text("#user") == "Logged in as <b>ann" and not shown(page, "#login")
+        assert page.text("#user") == "Logged in as ann<b>" and not shown(page, "#login")
         wait_until("several polls", lambda: page.requests().count(url(node) + "keys") >= 4)
         assert logins() == ["ok"]
         look(page, "logged-in")
@@ -229,11 +229,11 @@ class TestLogins:
         page.wait_for("#login-note", "need a login")
         assert page.text("#keys td") == "" and not shown(page, "#visitor")
         look(page, "logged-out")
-        page.log_in("<b>ann", "wrong")
+        page.log_in("ann<b>", "wrong")
         page.wait_for("#login-note", "The user or the password is wrong.")
-        page.log_in("<b>ann", "first")
+        page.log_in("ann<b>", "first")
         page.wait_for("#largest td", "planted")
-        assert get(node, "/keys", login="<b>ann:first")[0] == 200
+        assert get(node, "/keys", login="ann<b>:first")[0] == 200
         assert logins() == ["ok", "denied", "ok", "ok"]
 
     @pytest.mark.parametrize("rules, note", [("resetpass >second", "The login has ended"),
@@ -241,7 +241,7 @@ class TestLogins:
     def test_UserChanges_TheOpenPageLosesItsKeys(self, guarded, page, rules, note):
         node, _ = guarded
         self.open_as_ann(page, node)
-        node.ask("ACL", "SETUSER", "<b>ann", *rules.split())
+        node.ask("ACL", "SETUSER", "ann<b>", *rules.split())
         page.wait_for("#login-note", note)
         assert page.text("#keys td") == "" and shown(page, "#login")
         assert shown(page, "#visitor") == (rules == "-scan")
