@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "collection/consumer_groups.hpp"
 #include "kv/machine/state_machine.hpp"
+#include "kv/store/content.hpp"
 #include "server/monitoring/key_report.hpp"
 #include "server/monitoring/rankings.hpp"
 
