@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "health/refusals.hpp"
+#include "kv/core/common_replies.hpp"
 #include "kv/state/eviction.hpp"
 #include "sim/recorder.hpp"
 #include "sim/state_checks.hpp"
@@ -45,7 +47,8 @@ void MemoryClient::burden(Endpoint node) {
 void MemoryClient::begin_round() {
   check_accounts(world_);
   burden(world_.any_node(rng_));
-  connection_ = std::make_unique<Conversation>(world_.any_node(rng_), 1);
+  entry_ = world_.any_node(rng_);
+  connection_ = std::make_unique<Conversation>(entry_, 1);
   const std::string begin =
       "for i = 1, 80 do redis.call('del', '{m}key:' .. i, '{m}key:more' .. i) end "
       "redis.call('del', '{m}events', '{m}fed', '{m}bounded', '{m}endless') "
@@ -130,17 +133,36 @@ void MemoryClient::later(Duration at_most, std::function<void()> then) {
   timers_.after(rng_.between(Duration(0), at_most), std::move(then));
 }
 
+// A node forgets its refusals after some seconds, and at a restart. With shards, another node may
+// have refused the write.
+void MemoryClient::check_that_refusal_is_reported(Instant asked_at) {
+  constexpr std::uint64_t kRecentSeconds = 3;
+  if (world_.shards().size() > 1 || !entry_.cluster->is_up(entry_.node) ||
+      world_.now() - asked_at > std::chrono::seconds(kRecentSeconds))
+    return;
+  Program* program = entry_.cluster->process(entry_.node).program();
+  node::Node* node = program == nullptr ? nullptr : program->node();
+  if (node == nullptr) return;
+  const health::Facts facts = node->sample().view.own();
+  if (facts.uptime_seconds <= kRecentSeconds) return;
+  if (!facts.memory.shortage.has_refused && !health::is_memory_full(facts))
+    throw Monitor::Violation("a node refuses a write with OOM, but does not report that");
+  world_.counters().add("refusals that a node has reported");
+}
+
 void MemoryClient::ask(const Conversation::Commands& commands, Then then) {
-  connection_->ask(commands, [this, then = std::move(then)](const auto& reply) {
-    const std::string& error = connection_->error();
-    if (!reply || !error.empty()) {
-      world_.counters().add("writes refused by a small maxmemory",
-                            is_error(error, resp::ErrorCode::kOutOfMemory) ? 1 : 0);
-      return later(std::chrono::milliseconds(300), [this] { begin_round(); });
-    }
-    const auto* number = std::get_if<std::int64_t>(&reply->value);
-    then(number == nullptr ? 0 : *number);
-  });
+  connection_->ask(
+      commands, [this, then = std::move(then), asked_at = world_.now()](const auto& reply) {
+        const std::string& error = connection_->error();
+        if (error.contains(kv::kOutOfMemoryCause)) check_that_refusal_is_reported(asked_at);
+        if (!reply || !error.empty()) {
+          world_.counters().add("writes refused by a small maxmemory",
+                                is_error(error, resp::ErrorCode::kOutOfMemory) ? 1 : 0);
+          return later(std::chrono::milliseconds(300), [this] { begin_round(); });
+        }
+        const auto* number = std::get_if<std::int64_t>(&reply->value);
+        then(number == nullptr ? 0 : *number);
+      });
 }
 
 void check_accounts(World& world) {

@@ -39,6 +39,7 @@ class MemoryClient final : public Client {
 
   void begin_round();
   void burden(Endpoint node);
+  void check_that_refusal_is_reported(Instant asked_at);
   void check_fitting_keys();
   void trim_sorted_set();
   void fill_feed();
@@ -53,6 +54,7 @@ class MemoryClient final : public Client {
   Rng rng_;
   std::string policy_;
   Endpoint burdened_;
+  Endpoint entry_;  // the node at which `connection_` ends
   std::unique_ptr<Conversation> connection_;
   std::uint64_t round_ = 0;
   Timers timers_{world_.events()};
