@@ -153,8 +153,8 @@ std::optional<ShardHealth> decode_shard_health(std::string_view bytes) {
   if (!in.at_end()) {
     for (std::string* text : {&shard.tiering_obstacle, &shard.refusal, &shard.page_url})
       FieldReader{in}.read(*text);
+    FieldReader{in}.read(shard.watches_archive);
   }
-  if (!in.at_end()) FieldReader{in}.read(shard.watches_archive);
   return in.ok() ? std::optional(std::move(shard)) : std::nullopt;
 }
 

@@ -143,7 +143,8 @@ TEST_F(StoreVerdict, ReportIsShortenedOrOfALaterVersion_IsRefusedOrRead) {
   ShardHealth shard = judge_cluster(views_[1]);
   shard.problems.push_back({"new_check", Problem::Severity::kCritical, {}, "text", "advice"});
   const std::string bytes = encode(shard);
-  const std::size_t size_in_seventh_release = bytes.size() - 3 * sizeof(std::uint32_t);
+  constexpr std::size_t kNewBytes = 3 * sizeof(std::uint32_t) + 1;  // three empty texts and a flag
+  const std::size_t size_in_seventh_release = bytes.size() - kNewBytes;
   for (std::size_t size = 0; size < bytes.size(); ++size)
     EXPECT_EQ(decode_shard_health(bytes.substr(0, size)).has_value(),
               size == size_in_seventh_release)
