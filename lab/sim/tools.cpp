@@ -164,7 +164,8 @@ std::optional<Route> Tools::route(const Address& address, bool is_given,
     return Route{.streams = server->second.get(), .node = NodeId(1)};
   const auto to = world_.cluster().endpoint_at(address);
   const bool decides = is_given && !*knows_cluster;
-  if (!to || (decides && to->cluster->has_wrong_disk(to->node))) return std::nullopt;
+  if (!to || to->cluster == kept_out_ || (decides && to->cluster->has_wrong_disk(to->node)))
+    return std::nullopt;
   const bool is_reused = to->cluster == &world_.cluster() && to->node == reuse_.node;
   if (is_reused && world_.now() < reuse_.until && !decides) return route_to_foreign_cluster();
   Route own{.streams = &to->streams(), .node = to->node, .is_shard_port = to->is_shard_port};

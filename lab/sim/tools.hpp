@@ -53,6 +53,10 @@ class Tools {
   // `spared`, or a node that is needed for a majority.
   void hang_a_node(NodeId spared = {});
 
+  // From now on, tools can't connect to the nodes of `cluster`, as behind a firewall. Null ends
+  // that.
+  void keep_out(const Cluster* cluster) { kept_out_ = cluster; }
+
   // Only World calls the following functions.
   void set_foreign_cluster(Cluster& cluster);
   void inject(const Fault& fault);
@@ -83,6 +87,7 @@ class Tools {
 
   World& world_;
   Reuse reuse_;
+  const Cluster* kept_out_ = nullptr;
   std::optional<Hang> hang_;
   std::optional<Endpoint> hung_;
   std::optional<Strike> strike_;

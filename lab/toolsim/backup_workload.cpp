@@ -10,6 +10,7 @@
 #include "tools/backup/backup_parts.hpp"
 #include "tools/backup/replay.hpp"
 #include "tools/bucket/bucket_disk.hpp"
+#include "toolsim/archive_mishaps.hpp"
 #include "toolsim/bucket_server.hpp"
 #include "toolsim/workloads.hpp"
 #include "toolsim/writer.hpp"
@@ -124,7 +125,11 @@ class ArchiveTrial {
     if (check(archiver_->disk_after_power_loss()) != writer_.acknowledged()) {
       throw World::Violation("an archive has lost writes in a power loss");
     }
-    if (bucket_) verify();
+    if (bucket_) {
+      verify();
+      bucket_->check_replacement = [](const auto&, const auto&, const auto&) {};
+    }
+    try_mishaps(world_, options_, archiver_->copy_of_disk(), bucket_);
   }
 
  private:

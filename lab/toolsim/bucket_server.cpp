@@ -89,6 +89,17 @@ bool BucketServer::has_any_below(const std::string& prefix) const {
   return next != objects_.end() && next->first.starts_with(prefix);
 }
 
+std::map<std::string, std::string> BucketServer::contents() const {
+  std::map<std::string, std::string> all;
+  for (const auto& [key, object] : objects_) all[key] = object.bytes;
+  return all;
+}
+
+void BucketServer::put(const std::string& key, std::string bytes) {
+  std::string etag = etag_of_bytes(bytes);
+  objects_[key] = {std::move(bytes), std::move(etag), {}};
+}
+
 bool BucketServer::stream_accepted(NodeId /*node*/, StreamId /*id*/) {
   return world_.now() >= until_.down;
 }
@@ -227,7 +238,7 @@ BucketServer::Response BucketServer::list(Request& request) {
     if (!key.starts_with(prefix)) continue;
     const std::size_t slash = key.find('/', prefix.size());
     std::string name = slash == std::string::npos ? key : key.substr(0, slash + 1);
-    if ("=" + name > token) names.insert(std::move(name));
+    if ("=" + name > token && key > request.query["start-after"]) names.insert(std::move(name));
   }
   const std::size_t count = rng_.chance(0.5) ? rng_.below(4) : 1000;
   std::string page;

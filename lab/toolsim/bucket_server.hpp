@@ -37,6 +37,10 @@ class BucketServer final : private Streams::NodeSide {
   // Returns null if the object does not exist.
   const std::string* find(const std::string& key) const;
   bool has_any_below(const std::string& prefix) const;
+  // An operator's access, which meets no fault and runs no callback.
+  std::map<std::string, std::string> contents() const;
+  void put(const std::string& key, std::string bytes);
+  void erase(const std::string& key) { objects_.erase(key); }
 
   Conditions conditions = Conditions::kWithQuotes;
   // This callback runs after each successful write of an object.

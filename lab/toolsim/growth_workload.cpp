@@ -9,6 +9,7 @@
 #include "tools/backup/store_backup.hpp"
 #include "tools/backup/store_history.hpp"
 #include "tools/backup/store_moment.hpp"
+#include "toolsim/archive_mishaps.hpp"
 #include "toolsim/workloads.hpp"
 
 namespace holdfast::sim {
@@ -134,6 +135,7 @@ void run_growth(World& world) {
   };
   world.tools().demand_success("restore",
                                world.tools().run("restore", check, archiver->copy_of_disk()));
+  try_mishaps(world, {.dir = kGrowingArchive}, archiver->copy_of_disk());
 }
 
 void prepare_growth(Plan& plan, Rng&) {

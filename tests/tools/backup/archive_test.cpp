@@ -35,7 +35,7 @@ void continue_archive(storage::Disk& disk, Index& durable) {
       backup.file.meta.last.index = next;
       backup.state.cluster_time_ms = 1000 * next.value();
       storage::SnapshotDraft draft = writer.draft_base();
-      const storage::SnapshotEncoder encoder({});
+      const storage::SnapshotEncoder encoder({.meta = {{next, Term(1)}, {}}});
       or_throw(draft.append(encoder.header() + encoder.footer()));
       writer.add_base(draft, backup);
     }
