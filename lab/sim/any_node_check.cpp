@@ -35,8 +35,9 @@ AnyNodeCheck::AnyNodeCheck(World& world) : world_(world) {
   }
 }
 
-bool AnyNodeCheck::is_steady() const {
+bool AnyNodeCheck::is_steady(const Endpoint* hanging) const {
   return !members_.empty() && std::ranges::all_of(members_, [&](const Endpoint& member) {
+    if (&member == hanging) return true;
     if (!member.cluster->is_up(member.node)) return false;
     const replica::Replica& replica =
         member.cluster->process(member.node).program()->node()->replica();
@@ -110,7 +111,7 @@ void AnyNodeCheck::demand_setting(const Endpoint& at, bool splits, const Endpoin
   const Instant began = world_.now();
   const auto reply = Talk(at).ask(
       {{"CONFIG", "SET", std::string(kv::kCrossSlotSetting), splits ? "split" : "refuse"}});
-  if (!is_steady()) return;
+  if (!is_steady(hanging)) return;
   if (!reply) throw Monitor::Violation("CONFIG SET has failed in a store without faults");
   // After a second, the node may have given up on a peer whose disk is slow.
   if (hanging == nullptr && world_.now() - began > std::chrono::seconds(1)) return;

@@ -17,7 +17,7 @@ class AnyNodeCheck {
  public:
   explicit AnyNodeCheck(World& world);
 
-  bool is_steady() const;
+  bool is_steady(const Endpoint* hanging = nullptr) const;  // ignores the member that hangs
 
   // Checks that each node counts the subscribers of all nodes, except those of a partitioned node.
   // REQUIRES: no other client is still subscribed to `channel`.
