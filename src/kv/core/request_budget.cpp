@@ -31,7 +31,7 @@ RequestBudget::RequestBudget(const RequestLimits& limits, const MemoryGrowth& gr
       script_memory_bytes_(memory_for_scripts(limits, growth.budget())),
       growth_(growth) {}
 
-Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
+Reply RequestBudget::refusal(Limit limit, bool is_transaction, std::uint32_t rules) const {
   const std::string it = is_transaction ? "the transaction" : "the script";
   const std::string reply_bytes = std::to_string(reply_bytes_max_) + " bytes.";
   const std::string by_memory_limit = "A higher --memory-limit raises the limit";
@@ -80,6 +80,8 @@ Reply RequestBudget::refusal(Limit limit, bool is_transaction) const {
     case Limit::kMemory:
       cause = kOutOfMemoryCause;
       remedy = how_to_raise("maxmemory");
+      if (growth_.budget().request_bytes_max != 0 && has(rules, feature::kLimitAdvice))
+        remedy += ", as far as --memory-limit allows";
       break;
     case Limit::kDisk:
       cause = kOutOfDiskCause;

@@ -76,7 +76,7 @@ class RequestBudget {
   }
   void set_disk_remedy(std::string remedy) { error_ = std::move(remedy); }  // for Limit::kDisk
   std::optional<Limit> reached() const { return reached_; }
-  Reply refusal(Limit limit, bool is_transaction) const;
+  Reply refusal(Limit limit, bool is_transaction, std::uint32_t rules) const;
 
  private:
   const RequestLimits& limits_;

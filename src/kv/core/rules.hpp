@@ -145,6 +145,7 @@ inline constexpr Feature kIndexedTypes{10};       // an index keeps only its own
 inline constexpr Feature kSizesFromStubs{10};     // LLEN, MEMORY USAGE and the like don't count as uses of a value
 inline constexpr Feature kPrefixCounts{10};       // the keys of a new index's prefixes are counted in steps
 inline constexpr Feature kJsonEstimates{10};      // all reads of JSON documents estimate the work of their paths
+inline constexpr Feature kLimitAdvice{10};        // the OOM of a script or transaction also names memory-limit
 }  // namespace feature
 // clang-format on
 

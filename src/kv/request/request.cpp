@@ -190,7 +190,7 @@ Reply execute_with_budget(const Command& command, Execution& execution, Args arg
     }
     execution.journal.undo();
     execution.audited_calls.note_undo();
-    return budget.refusal(*limit, !is_script(command));
+    return budget.refusal(*limit, !is_script(command), execution.rules);
   }
   execution.is_refused_for_memory = is_refused_by_full_node(reply, execution);
   if (execution.is_refused_for_memory || (execution.aborts_at_error && reply.is_error())) {
@@ -309,7 +309,7 @@ Reply read_within_limits(const Command& command, const Reading& reading, Args ar
     Reply reply = execute(command, within, args);
     if (done != nullptr) *done += budget.work_done();
     const auto limit = budget.reached();
-    return limit ? budget.refusal(*limit, false) : std::move(reply);
+    return limit ? budget.refusal(*limit, false, reading.rules) : std::move(reply);
   }
   const std::uint64_t estimate =
       work_of(command, reading.databases[reading.database], kRules, args);

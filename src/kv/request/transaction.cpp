@@ -167,7 +167,7 @@ Reply read_transaction(const Call& call, const Reading& reading) {
     budget.add_reply(full_bytes(replies.back()));
   }
   if (std::uint64_t* done = reading.context.work_done) *done += budget.work_done();
-  if (const auto limit = budget.reached()) return budget.refusal(*limit, true);
+  if (const auto limit = budget.reached()) return budget.refusal(*limit, true, reading.rules);
   return is_aborted ? Reply::null_array() : Reply::array(std::move(replies));
 }
 
