@@ -142,6 +142,13 @@ TEST(SeedsWithSmallDisks, TargetOfAMove_KeepsRoomForItsOwnWrites) {
   }
 }
 
+// In the first seed, a shard's new leader knew only the former members of shard 1. In the second, a
+// shard was readmitted with the addresses of its former members.
+TEST(SeedsWithTools, AllMembersOfTwoShardsAreReplaced_TheShardsFindEachOther) {
+  EXPECT_EQ(run(plan_of_seed(72, "search")).violation, std::nullopt);
+  EXPECT_EQ(run(plan_of_seed(83, "split")).violation, std::nullopt);
+}
+
 TEST(SeedsWithTools, WithoutShards_BreakNothing) {
   for (const std::string tool : {"member", "watch", "backup", "archive", "import", "cluster"}) {
     const Counters counters =

@@ -218,6 +218,14 @@ void ShardLinks::connect() {
     const auto reported = groups_.find(shard);
     for (const kv::ShardNode& node : (reported == groups_.end() ? listed : reported->second).nodes)
       add(far_node(shard, node.id), Address::parse(node.peer_address));
+    // The leader may be a new member that knows only former members of this shard. Then a follower
+    // is the only one who can tell its address.
+    const ShardReport* contact = report_of(contact_of(shard));
+    if (contact == nullptr || contact->standing.leads) continue;
+    for (const kv::ShardNode& node : contact->group.nodes) {
+      if (node.id == contact->standing.leader)
+        add(far_node(shard, node.id), Address::parse(node.peer_address));
+    }
   }
   if (peers == node_.far_peers) return;
   node_.far_peers = std::move(peers);

@@ -95,6 +95,18 @@ void spread_leader(Cluster& cluster, const ListedShard& shard) {
   }
 }
 
+// A readmitted shard is listed with the members that it had at its removal, which may all have been
+// replaced. It does not list itself, so its shard ports are unknown until the store has reached it.
+void tell_present_members(const ShardedStore& shards, Newcomer& added, const ListedShard& listed) {
+  Words meeting = meeting_with({.id = listed.id, .fields = listed.fields});
+  for (const Fields& member : Fields::of_rows(added.demand({"RAFT", "MEMBERS"}))) {
+    const std::string port = member.text("client_address");
+    if (!port.empty())
+      meeting.insert(meeting.end(), {member.text("id"), member.text("address"), port, port});
+  }
+  shards.demand(kHomeShard, meeting);
+}
+
 // Introduces the new cluster and shard 1 to each other. The store is changed last, after the new
 // cluster has accepted SHARD MEET and has reached shard 1.
 void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home,
@@ -103,6 +115,9 @@ void enlist(const ShardedStore& shards, Newcomer& added, const ListedShard& home
   const Words readmission{"SHARD", "READMIT", std::to_string(shard.id.value()),
                           fmt::format("{:x}", shard.cluster)};
   if (added.was_removed()) {
+    const bool is_out_of_reach =
+        known != nullptr && known->cluster == shard.cluster && known->fields.number("agrees") == 0;
+    if (is_out_of_reach) return tell_present_members(shards, added, *known);
     added.await_answer_of(kHomeShard);
     shards.demand(kHomeShard, readmission);
     return;
