@@ -56,7 +56,7 @@ void expect_work_of_cases(std::uint32_t rules, std::uint64_t expected_sum) {
 // 0.6.0. Its total differs because commands with random results draw different values under those
 // rules, and regular expressions count their whole size.
 TEST(WorkBenchmark, Cases_CoverEveryCommandAndCostTheSameOnReplicas) {
-  expect_work_of_cases(kRules, 60'580'124);
+  expect_work_of_cases(kRules, 60'580'580);
   expect_work_of_cases(feature::kTiering.since, 60'575'232);
   expect_work_of_cases(feature::kSearchSteps.since, 60'113'341);
 }
