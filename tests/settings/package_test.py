@@ -22,8 +22,8 @@ GIB = 1 << 30
 
 
 def memory_rule():
-    """Returns (N, M) from the rule in docs/sizing.md that RAM must be N times the data plus M GB."""
-    rule = re.search(r"\| RAM \| \[(\d+) times the data\]\S+, plus (\d+) GB", (ROOT / "docs/sizing.md").read_text())
+    """Returns (N, M) from the rule in docs/sizing.md that memory must be N times the data plus M GB."""
+    rule = re.search(r"\| memory \| \[(\d+) times the data\]\S+, plus (\d+) GB", (ROOT / "docs/sizing.md").read_text())
     return int(rule[1]), int(rule[2])
 
 
