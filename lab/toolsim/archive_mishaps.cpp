@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 #include <ranges>
+#include <tuple>
 #include <utility>
 
 #include "tools/backup/store_history.hpp"
@@ -111,12 +112,12 @@ class ArchivePlace {
   }
   void replace(const Files& others) {
     remove();
-    if (disk_ != nullptr) (void)disk_->make_dir(dir_);
+    if (disk_ != nullptr) std::ignore = disk_->make_dir(dir_);
     for (const auto& [path, bytes] : others) {
       if (bucket_ != nullptr) {
         bucket_->put(path, bytes);
       } else {
-        (void)disk_->make_dir(storage::parent_dir(path));  // it may exist
+        std::ignore = disk_->make_dir(storage::parent_dir(path));  // it may exist
         disk_->set_contents(path, bytes);
       }
     }
