@@ -26,7 +26,7 @@ std::uint64_t unix_ms_at(Instant time) {
   return static_cast<std::uint64_t>(unix_time(time) / 1ms);
 }
 
-// What the shards say about the archive.
+// The shards report these values about the archive.
 struct ArchiveClaims {
   std::uint64_t newest_ms = 0;
   std::uint64_t oldest_ms = UINT64_MAX;

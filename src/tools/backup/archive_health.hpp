@@ -16,7 +16,7 @@
 // - HealthReporter derives the archiver's warnings, its readiness for systemd, and --max-stall.
 namespace holdfast::tools {
 
-// What the task of one shard has found out about that shard's log.
+// Each shard's task keeps this record of the state of its archived log.
 struct LogStanding {
   Instant based_at = Instant::max();     // since when it has a base backup; max() if it has none
   Instant saved_as_of = Instant::min();  // it has all writes up to this time

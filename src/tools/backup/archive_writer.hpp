@@ -28,7 +28,7 @@ class ArchiveWriter {
     kTooSmall,      // too small even for the newest base backup, its log and the next base backup
   };
 
-  // What to do with an existing archive whose newest log file is missing or cut off.
+  // This selects how an archive is opened if its newest log file is missing or cut off.
   enum class LostEnd : std::uint8_t {
     kRefused,
     kBridged,  // go on with a new log file, which needs a new base backup
