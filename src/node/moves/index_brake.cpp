@@ -55,7 +55,7 @@ void IndexBrake::end_turn() {
   const kv::Indexer& indexer = node_.replica.machine().indexer();
   for (; !questions_.empty(); questions_.pop_front()) {
     const auto& [turn, answer] = questions_.front();
-    if (!indexer.have_read({.database = 0}, turn)) return;
+    if (!indexer.have_read({.database = 0, .prefix = std::nullopt}, turn)) return;
     answer(kv::Reply::ok());
   }
 }

@@ -97,8 +97,9 @@ void spread_leader(Cluster& cluster, const ListedShard& shard) {
 
 // A readmitted shard is listed with the members that it had at its removal, which may all have been
 // replaced. It does not list itself, so its shard ports are unknown until the store has reached it.
-void tell_present_members(const ShardedStore& shards, Newcomer& added, const ListedShard& listed) {
-  Words meeting = meeting_with({.id = listed.id, .fields = listed.fields});
+void tell_present_members(const ShardedStore& shards, Newcomer& added, ListedShard listed) {
+  listed.nodes.clear();
+  Words meeting = meeting_with(listed);
   for (const Fields& member : Fields::of_rows(added.demand({"RAFT", "MEMBERS"}))) {
     const std::string port = member.text("client_address");
     if (!port.empty())
