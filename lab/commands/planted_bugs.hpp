@@ -229,6 +229,8 @@ inline constexpr auto kPlantedBugs = std::to_array<PlantedBug>({
     {"read-refusal-not-reported", "a node that refuses reads passes /servez"},
     {"edit-counts-only-its-bytes",
      "short edits of long documents are not slowed to the pace of their index"},
+    {"scripts-skip-their-rounds",
+     "a pipeline of a script that has been cheap is not slowed to the pace of its index"},
     {"cold-batch-not-synced", "stubs point to cold records that are not on disk yet"},
     {"cold-sync-failure-ignored",
      "values leave the memory although the sync of their records has failed"},

@@ -25,13 +25,13 @@ std::uint64_t backlog_of_chats(std::string_view info) {
 }
 
 constexpr int kChats = 20;
+constexpr const char* kEditScript =
+    R"lua(if ARGV[2] == 'real' then redis.call('json.arrappend', ARGV[1], '$', '"ok"') end)lua";
 
 // Returns the commands that change each conversation in one of several ways. The estimate of a node
 // can't know the work of the scripts.
 Talk::Commands draw_edits(Rng& rng) {
-  constexpr const char* kEditScript =
-      R"lua(if ARGV[2] == 'real' then redis.call('json.arrappend', ARGV[1], '$', '"ok"') end)lua";
-  const std::uint64_t kind = rng.below(4);
+  const std::uint64_t kind = rng.below(3);
   Talk::Commands edits;
   for (int i = 1; i <= kChats; ++i) {
     const std::string chat = fmt::format("chat:{}", i);
@@ -42,7 +42,7 @@ Talk::Commands draw_edits(Rng& rng) {
           fmt::format(R"(redis.call('json.arrappend', '{}', '$', '"{}"'))", chat, rng.below(1000));
       edits.push_back({"EVAL", source, "0"});
     } else {
-      edits.push_back({"EVAL", kEditScript, "0", chat, kind == 2 ? "real" : "dry"});
+      edits.push_back({"EVAL", kEditScript, "0", chat, "real"});
     }
   }
   return edits;
@@ -69,6 +69,7 @@ end
     if (!client.rng().chance(0.2) || client.ask(select).is_error()) continue;
     has_late_writes |= has_error(client.ask_all(
         {{"FT._CREATEIFNX", "chats", "ON", "JSON", "SCHEMA", "$[*]", "AS", "text", "TEXT"},
+         {"EVAL", kEditScript, "0", "chat:1", "dry"},  // now the script seems to be cheap
          {"EVAL", kCreateScript, "0", std::to_string(kChats)},
          {"FT.SEARCH", "chats", "*", "LIMIT", "0", "0"}}));
     if (!client.is_open()) continue;

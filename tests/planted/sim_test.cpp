@@ -217,7 +217,8 @@ constexpr auto kHuntsInTools = std::to_array<Hunt>({
     {Bug("restore-keeps-numbers"), 40, "restore"},
     {Bug("half-restored-store-serves"), 40, "restore"},
     {Bug("search-before-indexed"), 20, "search"},
-    {Bug("edit-counts-only-its-bytes"), 40, "search"},
+    {Bug("edit-counts-only-its-bytes"), 150, "search"},
+    {Bug("scripts-skip-their-rounds"), 150, "search"},
     {Bug("search-sees-hidden-keys"), 20, "search", 2},
     {Bug("scan-skips-other-shards"), 40, "shard"},
 });
