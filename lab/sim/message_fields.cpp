@@ -115,6 +115,12 @@ Fields fields_of(const wire::PeerMessage& message) {
           [](const wire::ValueCopy& m) -> Fields {
             return {{"bytes", m.record.size()}};
           },
+          [](const wire::PartRequest& m) -> Fields {
+            return {{"count", m.cells.count}, {"before", m.before}, {"after", m.after}};
+          },
+          [](const wire::PartCopy& m) -> Fields {
+            return {{"bytes", m.cells.record.size()}};
+          },
           [](const wire::Alive& m) -> Fields {
             return {{"term", m.term.value()}};
           },

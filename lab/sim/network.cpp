@@ -95,6 +95,8 @@ std::string_view name_of(const wire::PeerMessage& message) {
   if (std::holds_alternative<wire::ColdFileChunk>(message)) return "ColdFileChunk";
   if (std::holds_alternative<wire::ValueRequest>(message)) return "ValueRequest";
   if (std::holds_alternative<wire::ValueCopy>(message)) return "ValueCopy";
+  if (std::holds_alternative<wire::PartRequest>(message)) return "PartRequest";
+  if (std::holds_alternative<wire::PartCopy>(message)) return "PartCopy";
   if (std::holds_alternative<wire::Alive>(message)) return "Alive";
   if (std::holds_alternative<wire::Report>(message)) return "HeartbeatReport";
   if (std::holds_alternative<wire::LeaseRequest>(message)) return "HeartbeatLeaseRequest";

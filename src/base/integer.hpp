@@ -56,4 +56,8 @@ class IntegerText {
   std::size_t size_ = 0;
 };
 
+constexpr std::uint64_t minus_or_zero(std::uint64_t number, std::uint64_t subtracted) {
+  return number > subtracted ? number - subtracted : 0;
+}
+
 }  // namespace holdfast

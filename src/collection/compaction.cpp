@@ -20,7 +20,11 @@ bool Compaction::enters(const Shared& node, std::uint64_t cells) {
 void Compaction::compact_tree(Ref<Node>& root, std::uint64_t cells, const RelinkTwin& relink_twin) {
   if (!root || !enters(*root, cells)) return;
   if (root->level == 0) {
-    Leaf::compact(root, *this, relink_twin);
+    if (is_stub(*root)) {
+      skip_block();
+    } else {
+      Leaf::compact(root, *this, relink_twin);
+    }
     passed_ += cells;
     return;
   }

@@ -44,7 +44,9 @@ bool Wanted::equals_long(std::string_view other) const {
 }
 
 void Node::destroy(Node* node) {
-  if (node->level == 0) {
+  if (is_stub(*node)) {
+    delete static_cast<Stub*>(node);
+  } else if (node->level == 0) {
     Leaf::destroy(static_cast<Leaf*>(node));
   } else {
     delete static_cast<Inner*>(node);

@@ -132,7 +132,7 @@ struct Node : Shared {
   Node(std::uint8_t node_level, std::uint8_t node_tag) : level(node_level), tag(node_tag) {}
   static void destroy(Node* node);
 
-  const std::uint8_t level;  // 0: a leaf
+  const std::uint8_t level;  // 0: a leaf, or a Stub
   const std::uint8_t tag;    // see Tree::tag()
   std::uint16_t size = 0;    // number of cells, or of children
 };

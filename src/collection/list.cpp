@@ -31,7 +31,7 @@ void List::count_change(bool is_at_end) const {
 
 void List::set(std::uint64_t index, std::string_view value) {
   const PackedText packed(value);
-  elements_.replace(elements_.at(index), NewCell({}, packed.bytes(), packed.is_number()));
+  elements_.replace(index, NewCell({}, packed.bytes(), packed.is_number()));
 }
 
 void List::insert(std::uint64_t index, std::string_view value) {
@@ -39,12 +39,12 @@ void List::insert(std::uint64_t index, std::string_view value) {
   if (index == 0) count_work(Effort::kCopy, 2 * std::min<std::uint64_t>(count(), 2048));
   count_work(Effort::kCopy, 4 * value.size());
   const PackedText packed(value);
-  elements_.insert(elements_.at(index), NewCell({}, packed.bytes(), packed.is_number()));
+  elements_.insert(index, NewCell({}, packed.bytes(), packed.is_number()));
 }
 
 void List::erase(std::uint64_t index) {
   count_change(index < kNearFront || index + 1 == count());
-  elements_.erase(elements_.at(index));
+  elements_.erase(index);
 }
 
 void List::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) {
@@ -52,10 +52,11 @@ void List::erase(std::uint64_t begin, std::uint64_t end, Garbage& garbage) {
   if (begin == end) return;
   count_work(Effort::kCut, depth_of(count() / 16));
   count_digests(1);
-  for (Elements& removed : elements_.cut(begin, end)) removed.discard(garbage);
+  elements_.erase({begin, end}, garbage);
 }
 
-std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Direction direction) {
+std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Direction direction,
+                                absl::FunctionRef<void()> note_found) {
   const std::uint64_t size = this->count();
   const bool is_forward = direction == Direction::kForward;
   std::vector<std::uint64_t> found;
@@ -63,6 +64,7 @@ std::uint64_t List::erase_equal(std::string_view value, std::uint64_t count, Dir
     const auto index = find(value, is_forward ? size - left : left - 1, left, direction);
     if (!index) break;
     count_work(Effort::kListChange, depth_of(size));
+    note_found();
     found.push_back(*index);
     left = is_forward ? size - *index - 1 : *index;
   }
@@ -80,33 +82,23 @@ std::optional<std::uint64_t> List::find(std::string_view value, std::uint64_t in
                          mark = packed.is_number()](const Cell& cell) {
     return wanted == cell.text() && cell.mark == mark;
   };
-  if (direction == Direction::kForward && index + count == this->count()) {
-    const Cursor at = elements_.find_if(is_equal, index);
-    const std::uint64_t end = at.index();
-    count_work(Effort::kComparison, end - index);
-    return at.at_end() ? std::nullopt : std::optional(end);
-  }
-  std::uint64_t searched = 0;
-  bool found = false;
-  elements_.visit(index, count, direction, [&](const Cell& cell) {
-    found = is_equal(cell);
-    if (!found) ++searched;
-    return !found;
-  });
-  count_work(Effort::kComparison, 3 * searched);
-  if (!found) return std::nullopt;
+  const std::uint64_t searched = elements_.count_until(is_equal, index, count, direction);
+  const bool is_fast = direction == Direction::kForward && index + count == this->count();
+  count_work(Effort::kComparison, is_fast ? searched : 3 * searched);
+  if (searched == count) return std::nullopt;
   return direction == Direction::kForward ? index + searched : index - searched;
 }
 
-std::uint64_t List::put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const {
+std::uint64_t List::put_piece(std::uint64_t next, std::size_t bytes, std::uint64_t end,
+                              std::string& piece) const {
   const std::size_t begin = piece.size();
   Writer out(piece);
-  visit(next, count() - next, Direction::kForward, [&](std::string_view value) {
+  visit(next, end - next, Direction::kForward, [&](std::string_view value) {
     out.put_bytes(value);
     ++next;
     return piece.size() - begin < bytes;
   });
-  return next == count() ? 0 : next;
+  return piece_at(next);
 }
 
 bool List::add_piece(std::string_view piece) {

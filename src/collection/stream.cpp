@@ -112,15 +112,23 @@ Stream Stream::clone() const {
   return stream;
 }
 
+Stream Stream::slice(CellRange range) const {
+  Stream stream;
+  stream.name_lists_ = name_lists_;
+  stream.entries_ = entries_.slice(range);
+  stream.last_id = last_id;
+  return stream;
+}
+
 void Stream::discard(Garbage& garbage) {
   entries_.discard(garbage);
   groups.discard(garbage);
   *this = Stream();
 }
 
-Cursor Stream::find(StreamId id) const {
+std::uint64_t Stream::count_below(StreamId id) const {
   count_work(Effort::kIdSearch, depth_of(count()));
-  return entries_.find(id.ms, [&](const Cell& cell) { return EntryCell::parts(cell).id <=> id; });
+  return entries_.index_of(id);
 }
 
 NewCell Stream::make_cell(StreamId id, std::string_view fields) {
@@ -191,17 +199,17 @@ void Stream::append_packed(StreamId id, std::string_view names, std::string& val
 }
 
 bool Stream::erase(StreamId id) {
-  const Cursor at = find(id);
-  if (at.at_end() || EntryCell::parts(*at).id != id) return false;
+  const std::uint64_t index = count_below(id);
+  if (index == count() || entries_.id_at(index) != id) return false;
   count_work(Effort::kIdChange, depth_of(count()));
-  entries_.erase(at);
+  entries_.erase(index);
   max_deleted_id = std::max(max_deleted_id, id);
   return true;
 }
 
 void Stream::trim(std::uint64_t index, std::uint64_t count, Garbage& garbage) {
   if (count > 0) count_work(Effort::kCut, depth_of(this->count()));
-  for (Entries& removed : entries_.cut(index, index + count)) removed.discard(garbage);
+  entries_.erase({index, index + count}, garbage);
 }
 
 std::uint64_t Stream::bytes_of(std::uint64_t index, std::uint64_t count) const {
@@ -216,12 +224,12 @@ std::uint64_t Stream::bytes_of(std::uint64_t index, std::uint64_t count) const {
 }
 
 std::optional<Stream::Entry> Stream::find_entry(StreamId id) const {
-  const Cursor at = find(id);
-  if (at.at_end() || EntryCell::parts(*at).id != id) return std::nullopt;
-  return entry_of(*at);
+  count_work(Effort::kIdSearch, depth_of(count()));
+  return entries_.find(id).transform([this](const Cell& cell) { return entry_of(cell); });
 }
 
-std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const {
+std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::uint64_t end,
+                                std::string& piece) const {
   const std::size_t begin = piece.size();
   Writer out(piece);
   bool is_full = false;
@@ -233,9 +241,9 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
   std::uint64_t first = 0;  // number of the first part of a section
   // Calls put(index, count) for the parts of a section that are still to be written.
   const auto put_section = [&](std::uint64_t parts, const auto& put) {
-    const std::uint64_t end = first + parts;
-    if (!is_full && next < end) put(next - first, end - next);
-    first = end;
+    const std::uint64_t after = first + parts;
+    if (!is_full && next < after) put(next - first, after - next);
+    first = after;
   };
 
   put_section(1, [&](std::uint64_t, std::uint64_t) {
@@ -243,12 +251,13 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
     put_head(out);
     has_room();
   });
-  put_section(count(), [&](std::uint64_t index, std::uint64_t count) {
-    entries_.visit(index, count, Direction::kForward, [&](const Cell& cell) {
+  put_section(count(), [&](std::uint64_t index, std::uint64_t /*count*/) {
+    entries_.visit(index, end - index, Direction::kForward, [&](const Cell& cell) {
       put_kind(Part::kEntry, out);
       put_entry(cell, out);
       return has_room();
     });
+    is_full |= end < count();
   });
   for (const auto& [name, group] : groups) {
     put_section(1, [&](std::uint64_t, std::uint64_t) {
@@ -275,11 +284,14 @@ std::uint64_t Stream::put_piece(std::uint64_t next, std::size_t bytes, std::stri
   return next == first ? 0 : next;
 }
 
+std::uint64_t Stream::piece_bytes_of(std::uint64_t entries, std::uint64_t text_bytes) {
+  return (1 + kIdBytes + sizeof(std::uint32_t)) * entries + text_bytes;
+}
+
 std::uint64_t Stream::piece_bytes() const {
   constexpr std::uint64_t kLengthBytes = sizeof(std::uint32_t);
   constexpr std::uint64_t kStreamPartBytes = 1 + 2 * kIdBytes + sizeof(entries_added) + 1;
-  constexpr std::uint64_t kEntryPartBytes = 1 + kIdBytes + kLengthBytes;
-  std::uint64_t bytes = kStreamPartBytes + kEntryPartBytes * count() + entries_.text_bytes();
+  std::uint64_t bytes = kStreamPartBytes + piece_bytes_of(count(), entries_.text_bytes());
   for (const std::string& names : name_lists_) bytes += kLengthBytes + names.size();
   return bytes + (1 + kLengthBytes) * groups.size() + groups.piece_bytes();
 }
@@ -326,7 +338,7 @@ void Stream::put_head(Writer& out) const {
 
 bool Stream::set_head(Reader& in) {
   const StreamId last = StreamId::decode(in);
-  if (count() > 0 && last < at(count() - 1).id) return false;
+  if (count() > 0 && last < id_at(count() - 1)) return false;
   last_id = last;
   max_deleted_id = StreamId::decode(in);
   entries_added = in.u64();
@@ -353,10 +365,9 @@ bool Stream::insert_entry(Reader& in) {
   const StreamId id = StreamId::decode(in);
   const std::string_view fields = in.bytes();
   if (!in.ok() || id > last_id || !is_valid(fields)) return false;
-  const bool is_last = count() == 0 || id > at(count() - 1).id;
-  const Cursor place = is_last ? entries_.at(count()) : find(id);
-  if (!is_last && EntryCell::parts(*place).id == id) return false;
-  entries_.insert(place, make_cell(id, fields));
+  const std::uint64_t index = is_after_entries(id) ? count() : count_below(id);
+  if (index < count() && entries_.id_at(index) == id) return false;
+  entries_.insert(index, make_cell(id, fields));
   return true;
 }
 
@@ -376,6 +387,13 @@ bool Stream::add_piece(std::string_view piece) {
   return true;
 }
 
+bool Stream::add_stub(const Ref<Node>& stub) {
+  const Stub::Cells& added = as_stub(*stub).cells;
+  if (!is_after_entries(added.first) || added.last > last_id || !groups.empty()) return false;
+  entries_.exchange({count(), count()}, {&stub, 1});
+  return true;
+}
+
 bool Stream::add_part(Reader& in) {
   switch (static_cast<Part>(in.u8())) {
     case Part::kStream:
@@ -385,7 +403,7 @@ bool Stream::add_part(Reader& in) {
     case Part::kEntry: {
       const StreamId id = StreamId::decode(in);
       const std::string_view fields = in.bytes();
-      const bool is_next = count() == 0 || id > at(count() - 1).id;
+      const bool is_next = is_after_entries(id);
       if (!in.ok() || !is_next || id > last_id || !groups.empty() || !is_valid(fields)) {
         return false;
       }

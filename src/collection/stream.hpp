@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,9 +11,9 @@
 
 #include "base/codec.hpp"
 #include "collection/consumer_groups.hpp"
+#include "collection/parted_tree.hpp"
 #include "collection/recent_names.hpp"
 #include "collection/stream_id.hpp"
-#include "collection/tree.hpp"
 
 namespace holdfast::collection {
 
@@ -20,7 +21,9 @@ namespace holdfast::collection {
 // output. digest(), discard() and put_piece() also take time for each group.
 class Stream {
  public:
-  // The fields of an entry. Valid until the stream changes.
+  using Cells = PartedTree<Order::kEntries>;
+
+  // The fields of an entry. Valid until the stream changes, or another of its parts is loaded.
   class Fields {
    public:
     // `values` is a sequence of packed strings. If `names` is empty, each value has its name before
@@ -66,6 +69,10 @@ class Stream {
   std::uint64_t digest() const;
   const Node* root() const { return entries_.root(); }  // see Tree::root()
   Stream clone() const;
+  // These serve data tiering, which must not change the entries. A slice has no groups.
+  const Cells& cells() const { return entries_; }
+  Cells& cells() { return entries_; }
+  Stream slice(CellRange range) const;
   // Empties the stream. The garbage may be destroyed later.
   void discard(Garbage& garbage);
   void compact(Compaction& compaction) { entries_.compact(compaction); }
@@ -87,10 +94,20 @@ class Stream {
   std::uint64_t bytes_of(std::uint64_t index, std::uint64_t count) const;
 
   // The number of entries with lower ids. It is the index of the first one from `id` on.
-  std::uint64_t count_below(StreamId id) const { return find(id).index(); }
+  std::uint64_t count_below(StreamId id) const;
+  // Returns the lowest and the highest number that there may be of entries up to this id. It loads
+  // no part, so the two differ if the id is inside one.
+  CellRange bounds_after(StreamId id) const {
+    return id >= last_id ? CellRange{count(), count()} : entries_.bounds_of(id_after(id));
+  }
   std::optional<Entry> find_entry(StreamId id) const;
   // REQUIRES: index < count().
-  Entry at(std::uint64_t index) const { return entry_of(*entries_.at(index)); }
+  Entry at(std::uint64_t index) const { return entry_of(entries_.at(index)); }
+  // Loads no part for the first or the last entry.
+  StreamId id_at(std::uint64_t index) const {
+    count_visits(1);
+    return entries_.id_at(index);
+  }
   // Calls visit(entry) for `count` entries, beginning with `index`. If it returns false, no more
   // entries are visited. REQUIRES: there are so many entries in this direction, or `count` is zero.
   template <class Visit>
@@ -101,9 +118,21 @@ class Stream {
   }
 
   // As for List, but `next` also counts the groups with their consumers and pending entries.
-  std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const;
+  std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::string& piece) const {
+    return put_piece(next, bytes, count(), piece);
+  }
+  std::uint64_t put_piece(std::uint64_t next, std::size_t bytes, std::uint64_t end,
+                          std::string& piece) const;
+  std::uint64_t cell_of_piece(std::uint64_t next) const {
+    return next == 0 ? 0 : std::min(next - 1, count());
+  }
+  std::uint64_t piece_at(std::uint64_t index) const {
+    return index == count() && groups.empty() ? 0 : index + 1;
+  }
   std::uint64_t piece_bytes() const;
+  static std::uint64_t piece_bytes_of(std::uint64_t entries, std::uint64_t text_bytes);
   [[nodiscard]] bool add_piece(std::string_view piece);
+  [[nodiscard]] bool add_stub(const Ref<Node>& stub);
   // Returns the piece with other times in its groups. A malformed piece is returned as it is.
   static std::string shifted_piece(std::string_view piece, TimeShift shift);
 
@@ -118,11 +147,9 @@ class Stream {
   [[nodiscard]] bool insert_entry(Reader& in);
 
  private:
-  using Entries = Tree<Order::kEntries>;
-
   NewCell make_cell(StreamId id, std::string_view fields);  // see EntryCell::make()
   Entry entry_of(const Cell& cell) const;
-  Cursor find(StreamId id) const;
+  bool is_after_entries(StreamId id) const { return count() == 0 || id > id_at(count() - 1); }
   // The number of the name list with these names, or zero if the entry must contain its names.
   std::size_t name_list(std::string_view names);
   bool is_valid(std::string_view fields) const;
@@ -132,7 +159,7 @@ class Stream {
   // strings. Name lists stay until the stream is emptied.
   std::vector<std::string> name_lists_;
   RecentNames recent_names_;
-  Entries entries_;  // see EntryCell
+  Cells entries_;  // see EntryCell
 };
 
 }  // namespace holdfast::collection

@@ -10,15 +10,13 @@
 namespace holdfast::collection {
 namespace {
 
+constexpr std::size_t kInnerBytes = allocated_for(sizeof(Inner));
+
 // The digest of a tree is the sum of its cells' digests. In a list, the cell at position i counts
 // kOrderFactor^i times, modulo 2^64, so that the order matters. The sum of a whole tree then
 // follows from the sums of its parts, however the cells are divided into leaves.
-constexpr std::uint64_t kInverse = 0xf1de83e19937733d;
-static_assert(kOrderFactor * kInverse == 1);
-
-constexpr std::size_t kInnerBytes = allocated_for(sizeof(Inner));
-
-// kOrderFactor^exponent
+//
+// Returns kOrderFactor^exponent.
 std::uint64_t power(std::uint64_t exponent) {
   // For each hexadecimal digit of the exponent, by its position and value.
   static constexpr auto kPowers = [] {
@@ -37,10 +35,11 @@ std::uint64_t power(std::uint64_t exponent) {
 }
 
 // Each command asks for the weight of its collection, which a single leaf adds up from its blobs.
-// So a long leaf with blobs gets a parent, which keeps the sum.
+// So a long leaf with blobs gets a parent, which keeps the sum. A stub always has one.
 template <Order kOrder>
 bool needs_parent(const Node& node) {
   constexpr std::size_t kCellsMax = 64;
+  if (is_stub(node)) return true;
   return (kOrder == Order::kSequence || node.tag == Leaf::kKeepsDigest) && node.level == 0 &&
          node.size > kCellsMax && as_leaf(node).has_blobs();
 }
@@ -161,6 +160,10 @@ Summary Tree<kOrder>::sum_of(const Inner& inner) {
 template <Order kOrder>
 Summary Tree<kOrder>::sum_of(const Node& node) {
   if (node.level > 0) return sum_of(as_inner(node));
+  if (kMayHaveParts && is_stub(node)) {
+    const Stub::Cells& cells = as_stub(node).cells;
+    return {cells.count, Stub::kBytes, cells.digest, cells.weight, cells.text};
+  }
   Summary sum = sum_of(as_leaf(node), 0, node.size);
   sum.bytes += as_leaf(node).memory_bytes();
   add_notes(as_leaf(node), sum);
@@ -170,6 +173,7 @@ Summary Tree<kOrder>::sum_of(const Node& node) {
 template <Order kOrder>
 std::uint64_t Tree<kOrder>::first_key(const Node& node) {
   if (node.level > 0) return as_inner(node).keys[0];
+  if (kMayHaveParts && is_stub(node)) return as_stub(node).cells.first.ms;
   return node.size > 0 ? key_of(as_leaf(node)[0]) : 0;
 }
 
@@ -202,6 +206,9 @@ void Tree<kOrder>::refresh(Inner& inner, std::size_t child) {
   const Node& node = *inner.children[child].node;
   inner.set_sum(child, sum_of(node));
   inner.keys[child] = first_key(node);
+  if (kMayHaveParts &&
+      (inner.total.parts.weight > 0 || is_stub(node) || parts_below(&node).weight > 0))
+    inner.count_parts();
 }
 
 template <Order kOrder>
@@ -251,13 +258,22 @@ Cursor Tree<kOrder>::at(std::uint64_t index) const {
 }
 
 template <Order kOrder>
+bool Tree<kOrder>::is_too_heavy(const Cursor& at, const NewCell& added) const {
+  if (!kMayHaveParts || added.cell().blob == nullptr) return false;
+  if (at.height_ == 0) return weight() + added.cell().weight() > kLeafWeightMax;
+  const auto [parent, child] = at.path_[at.height_ - 1];
+  return parent->children[child].sum.weight + added.cell().weight() > kLeafWeightMax;
+}
+
+template <Order kOrder>
 void Tree<kOrder>::edit(const Cursor& at, std::size_t removed, const NewCell* added,
                         std::size_t leaf_bytes) {
   const std::size_t slot = at.slot_;
   if (added != nullptr && at.leaf_ != nullptr && at.leaf_->size > 1) {
     const Leaf& leaf = *at.leaf_;
     const std::size_t removed_bytes = leaf.bytes_of(slot + removed) - leaf.bytes_of(slot);
-    if (leaf.bytes_of(leaf.size) - removed_bytes + added->leaf_bytes() + 2 > leaf_bytes) {
+    if (leaf.bytes_of(leaf.size) - removed_bytes + added->leaf_bytes() + 2 > leaf_bytes ||
+        is_too_heavy(at, *added)) {
       const std::uint64_t index = at.index();
       split(index);
       return edit(this->at(index), removed, added, leaf_bytes);
@@ -307,7 +323,7 @@ void Tree<kOrder>::update(Inner& inner, std::size_t child, Change& change) {
     if (moves_none) before.digest = sum.digest - factor * old.digest;
     std::uint64_t after = sum.digest - before.digest - factor * old.digest;
     if (now.count > old.count) after *= kOrderFactor;
-    if (now.count < old.count) after *= kInverse;
+    if (now.count < old.count) after *= kInverseOrderFactor;
     sum.digest = before.digest + factor * now.digest + after;
 
     moves_none = moves_none && (now.count == old.count || child + 1 == inner.size);
@@ -369,7 +385,8 @@ void Tree<kOrder>::erase(std::span<const std::uint64_t> indexes) {
 template <Order kOrder>
 void Tree<kOrder>::add_root() {
   CHECK(root_->level < Cursor::kHeightMax);
-  auto* inner = new Inner(static_cast<std::uint8_t>(root_->level + 1), root_->tag);
+  auto* inner =
+      new Inner(static_cast<std::uint8_t>(root_->level + 1), is_stub(*root_) ? 0 : root_->tag);
   inner->size = 1;
   inner->children[0].node = std::exchange(root_, Ref<Node>(inner));
   refresh(*inner, 0);
@@ -420,6 +437,10 @@ void Tree<kOrder>::split_child(Inner& inner, std::size_t child, std::size_t at) 
       to->insert(to->size, from.keys[i], std::move(from.children[i]));
     }
     from.erase(at, from.size);
+    if (kMayHaveParts && from.total.parts.weight > 0) {
+      from.count_parts();
+      to->count_parts();
+    }
   }
   // A stream or a list that grows at its end keeps the whole leaf, whose digest stays the same.
   const bool keeps_all = right->size == 0;
@@ -462,6 +483,11 @@ bool Tree<kOrder>::can_merge(const Inner& inner, std::size_t left) {
   const Node& a = *inner.children[left].node;
   const Node& b = *inner.children[left + 1].node;
   if (a.level > 0) return a.size + b.size <= Inner::kSizeMax * 3 / 4;
+  if (kMayHaveParts) {
+    const std::uint64_t weight =
+        inner.children[left].sum.weight + inner.children[left + 1].sum.weight;
+    if (weight > kLeafWeightMax * 3 / 4 || is_stub(a) || is_stub(b)) return false;
+  }
   return as_leaf(a).bytes_of(a.size) + as_leaf(b).bytes_of(b.size) <= kLeafBytes * 3 / 4;
 }
 
@@ -477,6 +503,7 @@ void Tree<kOrder>::merge_children(Inner& inner, std::size_t left) {
     for (std::size_t i = 0; i < from.size; ++i) {
       to.insert(to.size, from.keys[i], from.children[i]);
     }
+    if (kMayHaveParts && from.total.parts.weight > 0) to.count_parts();
   }
   inner.erase(left + 1, left + 2);
   refresh(inner, left);
@@ -500,7 +527,7 @@ std::vector<Tree<kOrder>> Tree<kOrder>::cut(std::uint64_t begin, std::uint64_t e
   return removed;
 }
 
-// REQUIRES: at least one cell below `inner` stays.
+// REQUIRES: at least one cell below `inner` stays, and the range has no part of a stub.
 template <Order kOrder>
 void Tree<kOrder>::cut_below(Inner& inner, std::uint64_t begin, std::uint64_t end,
                              std::vector<Tree>& removed) {
@@ -527,6 +554,7 @@ void Tree<kOrder>::cut_below(Inner& inner, std::uint64_t begin, std::uint64_t en
     }
     ++i;
   }
+  if (kMayHaveParts && inner.total.parts.weight > 0) inner.count_parts();
 }
 
 template class Tree<Order::kSequence>;

@@ -17,6 +17,7 @@
 #include "collection/compaction.hpp"
 #include "collection/leaf.hpp"
 #include "collection/packed_cells.hpp"
+#include "collection/stub.hpp"
 
 namespace holdfast::collection {
 
@@ -53,6 +54,17 @@ using PackedCell = std::tuple_element_t<
 
 // Multiplies digests where the order of the elements matters.
 inline constexpr std::uint64_t kOrderFactor = 0x9e3779b97f4a7c15;
+inline constexpr std::uint64_t kInverseOrderFactor = 0xf1de83e19937733d;
+static_assert(kOrderFactor * kInverseOrderFactor == 1);
+
+// The cells of a tree with the indexes from `begin` up to `end`, which is excluded.
+struct CellRange {
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+
+  std::uint64_t size() const { return end - begin; }
+  bool empty() const { return begin == end; }
+};
 
 // The sums over all cells below a child. A parent stores them beside its pointer to the child.
 struct Summary {
@@ -61,6 +73,12 @@ struct Summary {
   std::uint64_t digest = 0;  // of the contents, whatever the shape of the tree
   std::uint64_t weight = 0;  // see Tree::weight()
   std::uint64_t text = 0;    // see Tree::text_bytes()
+};
+
+// The sums over the stubs below a node; see PartedTree.
+struct PartTotals {
+  std::uint64_t weight = 0;  // of their cells
+  std::uint64_t memory = 0;  // of the stubs, and of the inner nodes above them
 };
 
 struct Inner : Node {
@@ -79,9 +97,11 @@ struct Inner : Node {
   void set_sum(std::size_t child, const Summary& sum) {
     Summary& old = children[child].sum;
     total = {total.count + sum.count - old.count, total.bytes + sum.bytes - old.bytes,
-             total.weight + sum.weight - old.weight, total.text + sum.text - old.text};
+             total.weight + sum.weight - old.weight, total.text + sum.text - old.text, total.parts};
     old = sum;
   }
+  // Updates total.parts. Must be called after the stubs below this node have changed.
+  void count_parts();
 
   // The child with the cell `index`, which becomes the index below that child. The last child also
   // has the position after all cells.
@@ -93,6 +113,7 @@ struct Inner : Node {
     std::uint64_t bytes = 0;
     std::uint64_t weight = 0;
     std::uint64_t text = 0;
+    PartTotals parts = {};
   };
   Total total;
   std::array<std::uint64_t, kSizeMax> keys{};  // the first bytes of the first cell below each child
@@ -101,6 +122,11 @@ struct Inner : Node {
 
 inline const Inner& as_inner(const Node& node) {
   return static_cast<const Inner&>(node);
+}
+
+// `root` may be null, and must not be a stub.
+inline PartTotals parts_below(const Node* root) {
+  return root == nullptr || root->level == 0 ? PartTotals() : as_inner(*root).total.parts;
 }
 
 // The position of a cell in a tree, or the position after the last one. Valid until the tree
@@ -282,8 +308,12 @@ class Tree {
     return std::byteswap(first) >> (kOrder == Order::kIndex ? 32 : 0);
   }
 
- private:
+ protected:
   using Packed = PackedCell<kOrder>;
+  static constexpr bool kMayHaveParts = kOrder == Order::kSequence || kOrder == Order::kEntries;
+  // Only whole leaves become parts. So the leaves of such a tree are also limited by their weight,
+  // which includes their blobs.
+  static constexpr std::uint64_t kLeafWeightMax = kPartWeight / 2;
   // The digest, the weight and the text of an index are never used.
   static constexpr bool kIsIndex = kOrder == Order::kIndex || kOrder == Order::kOwners;
   static constexpr bool kPacks = !std::is_void_v<Packed> && !kIsIndex;
@@ -320,6 +350,7 @@ class Tree {
     bool moves_none = false;  // whether all other cells below the node keep their positions
   };
   static void update(Inner& inner, std::size_t child, Change& change);
+  bool is_too_heavy(const Cursor& at, const NewCell& added) const;
   void edit(const Cursor& at, std::size_t removed, const NewCell* added, std::size_t leaf_bytes);
   void add_root();  // with the old root as its only child
   // Splits the leaf with this position.

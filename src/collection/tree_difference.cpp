@@ -6,7 +6,7 @@
 #include <unordered_map>
 
 #include "base/checksum.hpp"
-#include "collection/tree.hpp"
+#include "collection/tree_walk.hpp"
 
 namespace holdfast::collection {
 namespace {
@@ -35,23 +35,8 @@ std::uint64_t cells_below(const Node* node) {
   return node->level == 0 ? node->size : as_inner(*node).total.count;
 }
 
-// Returns the leaf with the cell at `index`, and makes `index` relative to that leaf.
-const Leaf& leaf_with(const Node* node, std::uint64_t& index) {
-  while (node->level > 0) {
-    const Inner& inner = as_inner(*node);
-    node = inner.children[inner.child_at(index)].node.get();
-  }
-  return as_leaf(*node);
-}
-
-std::uint64_t bytes_before(const Node& node, std::uint64_t index) {
-  if (node.level == 0)
-    return as_leaf(node).bytes_of(index) + as_leaf(node).blob_bytes(0, index).weight;
-  const Inner& inner = as_inner(node);
-  const std::size_t child = inner.child_at(index);
-  std::uint64_t bytes = bytes_before(*inner.children[child].node, index);
-  for (std::size_t i = 0; i < child; ++i) bytes += inner.children[i].sum.weight;
-  return bytes;
+bool has_stub(const Node* root, CellRange range) {
+  return first_cold_cell(root, range) < range.end;
 }
 
 // Appends to `items` the nodes at `level` that cover `range`, or the cells if `level` is
@@ -141,11 +126,11 @@ std::vector<TreeDifference::Splice> match_items(UnmatchedItems before, Unmatched
 }  // namespace
 
 std::uint64_t bytes_of_cells(const Node* root, CellRange range) {
-  return range.empty() ? 0 : bytes_before(*root, range.end) - bytes_before(*root, range.begin);
+  return range.empty() ? 0 : weight_before(root, range.end) - weight_before(root, range.begin);
 }
 
-TreeDifference::TreeDifference(const Node* before, const Node* after)
-    : before_(before), after_(after) {
+TreeDifference::TreeDifference(const Node* before, const Node* after, DigestOf digest_of)
+    : before_(before), after_(after), digest_of_(digest_of) {
   if (before == after) return;
   const bool has_both = before != nullptr && after != nullptr;
   gaps_.push_back({{{0, cells_below(before)}, {0, cells_below(after)}},
@@ -155,8 +140,12 @@ TreeDifference::TreeDifference(const Node* before, const Node* after)
 std::uint64_t TreeDifference::step() {
   auto [cells, level] = gaps_.back();
   gaps_.pop_back();
-  std::uint64_t effort = 1 + (level == kCellLevel ? trim_equal_cells(cells) : 0);
-  if (cells.removed.empty() || cells.added.empty()) {
+  const bool has_stubs =
+      level == kCellLevel && (has_stub(before_, cells.removed) || has_stub(after_, cells.added));
+  std::uint64_t effort = 1;
+  if (level == kCellLevel)
+    effort += has_stubs ? trim_equal_digests(cells) : trim_equal_cells(cells);
+  if (has_stubs || cells.removed.empty() || cells.added.empty()) {
     if (!cells.removed.empty() || !cells.added.empty()) splices_.push_back(cells);
     return effort;
   }
@@ -184,8 +173,8 @@ std::uint64_t TreeDifference::trim_equal_cells(Splice& cells) const {
     while (!removed.empty() && !added.empty() && trimmed < kComparedAtOnce) {
       std::uint64_t i = at_front ? removed.begin : removed.end - 1;
       std::uint64_t j = at_front ? added.begin : added.end - 1;
-      const Leaf& before = leaf_with(before_, i);
-      const Leaf& after = leaf_with(after_, j);
+      const Leaf& before = as_leaf(node_with(*before_, i));
+      const Leaf& after = as_leaf(node_with(*after_, j));
       const std::uint64_t in_leaves =
           at_front ? std::min(before.size - i, after.size - j) : std::min(i, j) + 1;
       const std::uint64_t most = std::min({in_leaves, removed.size(), added.size()});
@@ -204,6 +193,31 @@ std::uint64_t TreeDifference::trim_equal_cells(Splice& cells) const {
     }
   }
   return trimmed;
+}
+
+// Does the same for ranges with stubs, by whole nodes of the newer version.
+std::uint64_t TreeDifference::trim_equal_digests(Splice& cells) const {
+  constexpr std::uint64_t kNodeEffort = 256;
+  std::uint64_t effort = 0;
+  for (const Direction direction : {Direction::kForward, Direction::kBackward}) {
+    const auto trim_node = [&](const PlacedNode& at) {
+      auto& [removed, added] = cells;
+      const std::uint64_t size = at.cells.size();
+      if (size > std::min(removed.size(), added.size())) return false;
+      const bool at_front = direction == Direction::kForward;
+      const std::uint64_t begin = at_front ? removed.begin : removed.end - size;
+      effort += kNodeEffort;
+      if (digest_of_(before_, {begin, begin + size}) != digest_of_(after_, at.cells)) return false;
+      for (CellRange* range : {&removed, &added}) {
+        *range = at_front ? CellRange{range->begin + size, range->end}
+                          : CellRange{range->begin, range->end - size};
+      }
+      return true;
+    };
+    for_each_node(
+        after_, cells.added, direction, [](const Inner& /*inner*/) { return true; }, trim_node);
+  }
+  return effort;
 }
 
 }  // namespace holdfast::collection

@@ -3,18 +3,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "collection/leaf.hpp"
+#include "collection/tree.hpp"
 
 namespace holdfast::collection {
-
-// The cells of a tree with the indexes from `begin` up to `end`, which is excluded.
-struct CellRange {
-  std::uint64_t begin = 0;
-  std::uint64_t end = 0;
-
-  std::uint64_t size() const { return end - begin; }
-  bool empty() const { return begin == end; }
-};
 
 // Estimates the bytes of the cells in `range`, including their blobs. Takes O(log n).
 std::uint64_t bytes_of_cells(const Node* root, CellRange range);
@@ -24,6 +15,9 @@ std::uint64_t bytes_of_cells(const Node* root, CellRange range);
 //
 // The result includes every changed cell, but may also include unchanged ones. That happens in a
 // long range without shared nodes, and for equal blobs at different addresses.
+//
+// Cooling replaces nodes without changing their cells. So ranges with stubs are compared by their
+// digests, which may load the parts at their ends.
 class TreeDifference {
  public:
   // Some cells of the older version were replaced by some of the newer one. One range may be empty.
@@ -32,8 +26,11 @@ class TreeDifference {
     CellRange added;
   };
 
+  // See PartedTree::digest_of(). It may be null if the trees have no stubs.
+  using DigestOf = std::uint64_t (*)(const Node* root, CellRange range);
+
   // The roots may be null. REQUIRES: both trees stay as they are while this object is used.
-  TreeDifference(const Node* before, const Node* after);
+  TreeDifference(const Node* before, const Node* after, DigestOf digest_of = nullptr);
 
   bool is_complete() const { return gaps_.empty(); }
   // Continues the comparison for a few milliseconds at most. Returns the work done, measured in
@@ -49,9 +46,11 @@ class TreeDifference {
   };
 
   std::uint64_t trim_equal_cells(Splice& cells) const;
+  std::uint64_t trim_equal_digests(Splice& cells) const;
 
   const Node* before_;
   const Node* after_;
+  DigestOf digest_of_;
   std::vector<Gap> gaps_;  // a stack, with the leftmost gap on top
   std::vector<Splice> splices_;
 };

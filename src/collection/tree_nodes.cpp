@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/work_meter.hpp"
+#include "collection/block_size.hpp"
 #include "collection/tree.hpp"
 
 namespace holdfast::collection {
@@ -64,6 +65,18 @@ void Inner::erase(std::size_t begin, std::size_t end) {
     children[old_size - (end - begin)].node = {};
     --size;
   }
+}
+
+void Inner::count_parts() {
+  PartTotals parts;
+  for (const auto& [node, sum] : std::span(children).first(size)) {
+    const PartTotals below =
+        is_stub(*node) ? PartTotals{sum.weight, sum.bytes} : parts_below(node.get());
+    parts.weight += below.weight;
+    parts.memory += below.memory;
+  }
+  if (parts.weight > 0) parts.memory += allocated_for(sizeof(Inner));
+  total.parts = parts;
 }
 
 std::size_t Inner::child_at(std::uint64_t& index) const {

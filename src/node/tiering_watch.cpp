@@ -35,10 +35,12 @@ double unindexed_share(const kv::Keyspace& keyspace, const kv::ColdRule& rule,
   double coolable = 0;
   for (std::size_t left = std::min(samples, 4 * keyspace.size()); left > 0; --left) {
     const kv::Entry* entry = pick_entry(keyspace, prng);
-    if (entry == nullptr || !without_indexes.covers(*entry)) continue;
+    if (entry == nullptr) continue;
+    const bool is_long = kv::long_weight_of(*entry) > 0;
+    if (!is_long && !without_indexes.covers(*entry)) continue;
     const auto bytes = static_cast<double>(kv::memory_beyond_stub(*entry));
     tierable += bytes;
-    if (rule.covers(*entry)) coolable += bytes;
+    if (is_long || rule.covers(*entry)) coolable += bytes;
   }
   return tierable == 0 ? 0 : coolable / tierable;
 }

@@ -49,6 +49,7 @@ void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {
   if (s.writes.has_opened() && s.refuses(key, s.check_rules(call))) return;
   if (s.refuses(key, s.pressures.refuse(call))) return;
   if (s.is_halted_alone() && s.refuses(key, kv::unreadable_value())) return;
+  if (s.repair.may_halt_at(call) && s.refuses(key, kv::unreadable_value())) return;
   if (s.refuses(key, s.writes.add(now, key, call))) return;
   if (s.must_check_writes()) s.cold_write_check.add(call);
 }
@@ -148,6 +149,10 @@ void Replica::receive(Instant now, NodeId from, wire::PeerMessage message) {
           [&](const wire::ColdFileChunk& m) { state_->snapshots.receive(now, m); },
           [&](const wire::ValueRequest& m) { state_->repair.receive(from, m); },
           [&](const wire::ValueCopy& m) { state_->repair.receive(now, m); },
+          [&](const wire::PartRequest& m) {
+            state_->repair.receive(from, m.cells, {{m.before, m.after}});
+          },
+          [&](const wire::PartCopy& m) { state_->repair.receive(now, m.cells, m.digest); },
           [&](const wire::LeaseRequest& m) { state_->local_reads.receive(now, from, m); },
           [&](const wire::LeaseGrant& m) { state_->local_reads.receive(now, from, m); },
           [&](const wire::Alive& m) { state_->note_alive(from, m); },

@@ -74,6 +74,11 @@ constexpr std::tuple kLayouts{
     layout<raft::SuspicionResponse>(43, [](auto& m) {
       return std::tie(m.term, m.number, m.clearing);
     }),
+    layout<PartRequest>(44, [](auto& m) {
+      auto& [key, digest, weight, count, type] = m.cells;
+      return std::tie(key, digest, weight, count, type, m.before, m.after);
+    }),
+    layout<PartCopy>(45, [](auto& m) { return std::tie(m.cells.key, m.cells.record, m.digest); }),
 };
 // clang-format on
 

@@ -140,11 +140,25 @@ struct ValueRequest {
 
   bool operator==(const ValueRequest&) const = default;
 };
+// Asks for the cells of a damaged part of a list or stream; see kv::WantedRecord.
+struct PartRequest {
+  ValueRequest cells;
+  std::uint64_t before = 0;
+  std::uint64_t after = 0;
+
+  bool operator==(const PartRequest&) const = default;
+};
 struct ValueCopy {
   Payload key;
   Payload record;
 
   bool operator==(const ValueCopy&) const = default;
+};
+struct PartCopy {
+  ValueCopy cells;
+  std::uint64_t digest = 0;  // of the PartRequest
+
+  bool operator==(const PartCopy&) const = default;
 };
 
 // The sender executes a command that takes long, and can neither send nor answer heartbeats.
@@ -298,8 +312,8 @@ struct ChannelFrame {
   bool operator==(const ChannelFrame&) const = default;
 };
 
-using PeerMessage =
-    std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report, ChannelFrame,
-                 LeaseRequest, LeaseGrant, ColdFileRequest, ColdFileChunk, ValueRequest, ValueCopy>;
+using PeerMessage = std::variant<raft::Message, Forward, SnapshotChunk, SnapshotAck, Alive, Report,
+                                 ChannelFrame, LeaseRequest, LeaseGrant, ColdFileRequest,
+                                 ColdFileChunk, ValueRequest, ValueCopy, PartRequest, PartCopy>;
 
 }  // namespace holdfast::wire

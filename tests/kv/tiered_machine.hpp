@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "kv/cold/cooler.hpp"
+#include "kv/machine/inline_chunk.hpp"
+#include "kv/snapshots.hpp"
 #include "kv/steps.hpp"
 
 namespace holdfast::kv {
@@ -34,11 +36,13 @@ class MemoryStorage final : public ColdStorage {
       places.emplace_back(only, static_cast<std::uint32_t>(only->records.size()),
                           static_cast<std::uint32_t>(record.size()));
       only->records.emplace_back(record);
+      written_bytes += record.size();
     }
     return places;
   }
 
   boost::intrusive_ptr<File> only{new File};
+  std::uint64_t written_bytes = 0;
 };
 
 class TieredMachine : public Machine {
@@ -48,17 +52,33 @@ class TieredMachine : public Machine {
     EXPECT_EQ(run({std::string(kConfigure), std::string(kTieringSetting), "yes"}), kOk);
   }
 
+  void set_part_weight(std::uint64_t weight) {
+    state().cooler().set_part_weight(weight);
+    file().loaded_values().begin_turn({.part_weight = weight});
+  }
   // Returns all values that may be cold, in a batch that is written.
-  CoolingBatch write_all() {
-    const CoolingChoice all{.weight_min = 0, .spares_used = false};
+  CoolingBatch write_all(std::uint64_t sparing_seed = 0) {
+    const CoolingChoice all{.weight_min = 0, .spares_used = false, .sparing_seed = sparing_seed};
     CoolingBatch batch;
     while (!state().cooler().collect_unused(all, UINT64_MAX, batch)) continue;
     EXPECT_TRUE(batch.write(storage));
     return batch;
   }
-  void cool() {
-    state().cooler().finish(write_all());
+  void cool(std::uint64_t sparing_seed = 0) {
+    state().cooler().finish(write_all(sparing_seed));
     file().loaded_values().trim();
+  }
+  // Replaces the stubs of a snapshot by their values.
+  Chunks backup_from(const Chunks& snapshot) {
+    Chunks backup;
+    for (const std::string& chunk : snapshot) {
+      const InlineChunk source = InlineChunk::of(chunk).value();
+      for (std::size_t part = 0; part < source.count(); ++part) {
+        backup.push_back(source.make(part, storage).value());
+        EXPECT_EQ(backup.back().size(), source.bytes_of(part));
+      }
+    }
+    return backup;
   }
   MemoryStorage::File& file() const { return *storage.only; }
 

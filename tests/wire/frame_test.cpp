@@ -66,6 +66,8 @@ std::vector<PeerMessage> one_of_each() {
       ColdFileChunk{1, 2, Payload("records")},
       ValueRequest{Payload("key"), 1, 2, 3, 4},
       ValueCopy{Payload("key"), Payload("record")},
+      PartRequest{{Payload("key"), 1, 2, 3, 4}, 5, 6},
+      PartCopy{{Payload("key"), Payload("record")}, 7},
       Report{.halted_at = 9},
   };
 }

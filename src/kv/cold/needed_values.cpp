@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/cold/needed_parts.hpp"
 #include "kv/store/allowance.hpp"
 #include "kv/store/load_limit.hpp"
 #include "kv/store/loaded_values.hpp"
@@ -9,6 +10,9 @@
 
 namespace holdfast::kv {
 namespace {
+
+// A read that needs more runs on another thread, which reads the parts by itself.
+constexpr std::uint64_t kPartsOfReadMax = 1 << 20;
 
 // Whether a feed may need the value although the command does not. A feed with VALUES copies a
 // short string even if only its name or expiry changes. And a renamed or copied stream may become a
@@ -20,7 +24,8 @@ bool may_go_to_feed(const Command& command, const Entry& entry, const Feeds* fee
       *feeds, [&](const Feed& feed) { return entry.value_weight() <= feed.value_bytes; });
 }
 
-// Calls visit(entry, use) for each value that the command needs, whether it is cold or not.
+// Calls visit(entry, use, position of its key) for each value that the command needs, whether it is
+// cold or not.
 template <class Visit>
 void for_each_needed(const Command& command, const Keyspace& keyspace, const Feeds* feeds,
                      Args args, const Visit& visit) {
@@ -34,59 +39,152 @@ void for_each_needed(const Command& command, const Keyspace& keyspace, const Fee
     if (entry == nullptr || has_expired(*entry, keyspace.expired_until_ms())) return;
     if (ignores_values && !may_go_to_feed(command, *entry, feeds)) return;
     entry->set_used(true);
-    visit(*entry, use);
+    visit(*entry, use, at);
   };
   if (command.keys.has_only_one()) return visit_key(1);
   for_each_key(command.keys, args, visit_key);
 }
 
-// Loads the cold ones among these values, and calls loaded(entry, use) for each.
-template <class Loaded>
-void load_each_needed(const Command& command, const Databases& databases, const Keyspace& keyspace,
-                      const Feeds* feeds, Args args, const Loaded& loaded) {
-  if (command.has(flag::kRunsScript)) return;  // its commands are treated one by one
-  if (command.has(flag::kNeedsOnlySize) && !has(databases.rules(), feature::kSizesFromStubs)) {
-    for_each_key(command.keys, args, [&](std::size_t at) {
-      const Entry* entry = keyspace.tables().find(args[at]);
-      if (entry != nullptr && !has_expired(*entry, keyspace.expired_until_ms()))
-        LoadLimit::count(keyspace, *entry);
-    });
+// Prepares the values of one command.
+class Preparation {
+ public:
+  // `feeds` is null for a command outside the log.
+  Preparation(const Command& command, Databases& databases, const Feeds* feeds, Args args)
+      : command_(command), databases_(databases), feeds_(feeds), args_(args) {}
+
+  PartNeeds run(const Keyspace& keyspace) {
+    if (command_.has(flag::kRunsScript)) return {};  // its commands are treated one by one
+    if (command_.has(flag::kNeedsOnlySize) && !has(databases_.rules(), feature::kSizesFromStubs)) {
+      for_each_key(command_.keys, args_, [&](std::size_t at) {
+        const Entry* entry = keyspace.tables().find(args_[at]);
+        if (entry != nullptr && !has_expired(*entry, keyspace.expired_until_ms()))
+          LoadLimit::count(keyspace, *entry);
+      });
+    }
+    for_each_needed(command_, keyspace, feeds_, args_,
+                    [&](const Entry& entry, Use use, std::size_t at) {
+                      LoadLimit::count(keyspace, entry, command_.is_write());
+                      Allowance::note_use(keyspace, entry);
+                      databases_.count_lookup();
+                      const bool ignores_value = command_.has(flag::kIgnoresValues);
+                      if (entry.is_cold())
+                        load(keyspace, entry, traits_of(use).writes && !ignores_value);
+                      if (entry.has_parts() && !ignores_value) find_parts(entry, at);
+                      if (ignores_value && entry.type() == Type::kStream)
+                        maybe_warm_for_feed(keyspace, entry);
+                    });
+    return std::move(needs_);
   }
-  bool has_trimmed = false;
-  for_each_needed(command, keyspace, feeds, args, [&](const Entry& entry, Use use) {
-    LoadLimit::count(keyspace, entry, command.is_write());
-    Allowance::note_use(keyspace, entry);
-    databases.count_lookup();
-    if (!entry.is_cold()) return;
+
+ private:
+  void trim_once(LoadedValues& values) {
+    if (!std::exchange(has_trimmed_, true)) values.trim();
+  }
+  template <class Change>
+  void change(const Keyspace& keyspace, const Entry& entry, const Change& change) {
+    StoredKeys& stored = databases_[keyspace.database()].stored();
+    change(stored, **stored.tables().locate(entry.key()).entry);
+  }
+
+  // The LoadLimit does not count the whole weight of lists and streams. So if a command has several
+  // keys, their records become parts, whose copies need not stay in memory.
+  void load(const Keyspace& keyspace, const Entry& entry, bool changes) {
     LoadedValues& values = entry.cold().place.file()->loaded_values();
-    if (!std::exchange(has_trimmed, true)) values.trim();
-    values.use(entry);
-    loaded(entry, use);
-  });
-}
+    trim_once(values);
+    const bool is_part = keyspace.stored().becomes_part(entry);
+    const bool is_one_of_many = is_part && !command_.keys.has_only_one();
+    const bool is_stream = entry.type() == Type::kStream;
+    const bool warms = is_one_of_many || (feeds_ != nullptr && changes) ||
+                       (is_stream && may_go_to_feed(command_, entry, feeds_));
+    if (!is_part || !warms || is_stream) values.use(entry);
+    if (warms)
+      change(keyspace, entry, [](StoredKeys& stored, auto& handle) { stored.warm(handle); });
+    if (!is_one_of_many) return;
+    values.trim();
+    needs_.may_load = true;
+  }
+
+  void find_parts(const Entry& entry, std::size_t at) {
+    if (command_.needs_cells == needs_no_cells) return;
+    const CellNeeds cells = cell_needs_of(command_, entry, args_, at, databases_.rules());
+    if (cells.ranges.empty() && !cells.is_unbounded) return;
+    needs_.may_load = true;
+    LoadedValues& values = loaded_values_of_parts(entry);
+    trim_once(values);
+    values.note_user(entry.key());
+    for_each_needed_part(entry, cells, kPartsOfReadMax, [&](const PartStub& part) {
+      if (!values.has_copy(part.record().place)) needs_.missing.push_back(part.record());
+    });
+    read_parts_ahead(entry, cells, values);
+  }
+
+  // A stream that gets the name of a feed's stream must have no parts.
+  void maybe_warm_for_feed(const Keyspace& keyspace, const Entry& entry) {
+    const auto is_feed = [&](std::string_view word) { return feeds_->is_stream_anywhere(word); };
+    if (feeds_ == nullptr || std::ranges::none_of(args_.subspan(1), is_feed)) return;
+    if (keyspace.tables().cold_rule().allows_parts(entry)) LoadLimit::check(long_weight_of(entry));
+    change(keyspace, entry, [](StoredKeys& stored, auto& handle) { stored.warm_parts(handle); });
+  }
+
+  const Command& command_;
+  Databases& databases_;
+  const Feeds* feeds_;
+  Args args_;
+  bool has_trimmed_ = false;
+  PartNeeds needs_;
+};
 
 }  // namespace
 
+// A read may change where a value is, which no command can see.
 void load_needed_values(const Command& command, const Databases& databases,
                         const Keyspace& keyspace, Args args) {
-  load_each_needed(command, databases, keyspace, nullptr, args,
-                   [](const Entry& /*entry*/, Use /*use*/) {});
+  Preparation(command, const_cast<Databases&>(databases), nullptr, args).run(keyspace);
 }
 
-void warm_needed_values(const Command& command, const Databases& databases, Keyspace& keyspace,
-                        const Feeds& feeds, Args args) {
-  StoredKeys& stored = keyspace.stored();
-  load_each_needed(command, databases, keyspace, &feeds, args, [&](const Entry& entry, Use use) {
-    const bool changes = traits_of(use).writes && !command.has(flag::kIgnoresValues);
-    if (changes || (entry.type() == Type::kStream && may_go_to_feed(command, entry, &feeds)))
-      stored.warm(**stored.tables().locate(entry.key()).entry);
+PartNeeds warm_needed_values(const Command& command, Databases& databases, const Keyspace& keyspace,
+                             const Feeds& feeds, Args args) {
+  return Preparation(command, databases, &feeds, args).run(keyspace);
+}
+
+bool may_pass_many_cells(const Command& command, const Keyspace& keyspace, Args args,
+                         std::uint32_t rules) {
+  const bool is_of_sequences = command.group == &group::kList || command.group == &group::kStream;
+  if (!is_of_sequences || command.needs_cells == needs_no_cells ||
+      !keyspace.tables().cold_rule().has_parts)
+    return false;
+  bool is_unbounded = false;
+  for_each_needed(command, keyspace, nullptr, args, [&](const Entry& entry, Use, std::size_t at) {
+    is_unbounded |=
+        long_weight_of(entry) > 0 && cell_needs_of(command, entry, args, at, rules).is_unbounded;
   });
+  return is_unbounded;
 }
 
 void for_each_needed_value(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
                            Args args, EntryVisitor visit) {
   for_each_needed(command, keyspace, &feeds, args,
-                  [&](const Entry& entry, Use /*use*/) { visit(entry); });
+                  [&](const Entry& entry, Use /*use*/, std::size_t /*at*/) { visit(entry); });
+}
+
+void for_each_needed_record(const Command& command, const Databases& databases,
+                            const Keyspace& keyspace, const Feeds& feeds, Args args,
+                            std::uint64_t bytes_max,
+                            absl::FunctionRef<void(const NeededRecord&)> visit) {
+  const bool needs_none = command.needs_cells == needs_no_cells;
+  for_each_needed(command, keyspace, &feeds, args, [&](const Entry& entry, Use, std::size_t at) {
+    if (entry.is_cold()) {
+      const bool is_push = needs_none && entry.type() == Type::kList && command.is_write();
+      if (!is_push || !keyspace.stored().becomes_part(entry)) visit({entry});
+    } else if (!needs_none && command.needs_cells != nullptr && entry.has_parts()) {
+      const std::uint64_t weight_max =
+          command.is_write() && bytes_max != 0 ? bytes_max : kPartsOfReadMax;
+      for_each_needed_part(entry, cell_needs_of(command, entry, args, at, databases.rules()),
+                           weight_max, [&](const PartStub& part) {
+                             visit({entry, &part});
+                           });
+    }
+  });
 }
 
 Reply loads_too_much(std::uint64_t bytes_max) {

@@ -122,7 +122,7 @@ std::uint64_t work_of(const Command& command, const Keyspace& keyspace, std::uin
 }
 
 std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, Args words) {
-  const std::uint64_t work = work_of(command, keyspace, kRules, words);
+  std::uint64_t work = work_of(command, keyspace, kRules, words);
   std::uint64_t size = 0, per_element = 0;
   for_each_key(command.keys, words, [&](std::size_t at) {
     const Entry* entry = keyspace.find(words[at]);
@@ -130,6 +130,7 @@ std::uint64_t work_with_reply(const Command& command, const Keyspace& keyspace, 
     const std::uint64_t count = entry->count();
     const std::uint64_t visit = entry->type() == Type::kStream ? kInsertWork : kVisitWork;
     size += count;
+    if (command.needs_cells == nullptr) work += entry->parts().weight;  // it may read them all
     per_element = std::max(per_element, visit + entry->value_weight() / (count + 1));
   });
   constexpr std::uint64_t kLittle = kShortReadWorkMax / 16;  // not worth a closer look

@@ -64,6 +64,8 @@ struct Execution {
   const User* user = nullptr;          // who sent the request; null: one who has all rights
   RequestBudget* budget = nullptr;     // of the transaction or script that is being executed
   bool is_refused_for_memory = false;  // the outcome of the last execute_request()
+  bool needs_undo = false;    // the request is a single command that may throw after a change
+  bool is_postponed = false;  // see ApplyEvents::postpones_for()
   // These two are set by a command for the rest of its request. With the first one, an error ends
   // and undoes a transaction. The second one becomes `import` if the transaction is committed.
   bool aborts_at_error = false;

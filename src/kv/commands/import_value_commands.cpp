@@ -304,6 +304,7 @@ constexpr Categories kLikeRestore = categories({"keyspace", "write", "dangerous"
 constexpr Command kImportValueCommands[] = {
     {.name = "import|append", .arity = 5, .flags = kGrows | kNoScript,
      .keys = {3, 3, 1, Use::kInsert}, .run = do_import_append, .work = {work_of_appended_value},
+     .needs_cells = needs_no_cells,
      .categories = kLikeRestore, .since = "0.3.0", .syntax = "rdb-version key value",
      .summary = "For `holdfast import`: adds a part of a large value to a key."},
     {.name = "import|insert", .arity = -6, .flags = kGrows | kNoScript,

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/integer.hpp"
+#include "kv/commands/list_needs.hpp"
 #include "kv/commands/pop_options.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/taking.hpp"
@@ -315,8 +316,17 @@ Reply do_lrem(Execution& execution, Args args) {
   if (!list) return list.error();
   const Direction direction = *number < 0 ? Direction::kBackward : Direction::kForward;
   std::uint64_t erased = 0;
+  // With parts, an erasure leaves two stubs, or brings the elements around it into memory.
+  const bool has_parts = *list != nullptr && execution.keyspace().tables().cold_rule().has_parts &&
+                         (*list)->weight() > collection::kLongWeight;
+  std::uint64_t cold_bytes = has_parts ? (*list)->weight() : 0;
+  const auto count_memory = [&] {
+    const std::uint64_t bytes = std::min<std::uint64_t>(cold_bytes, 2 * collection::Stub::kBytes);
+    cold_bytes -= bytes;
+    if (has_parts) ScratchLimit::count(sizeof(std::uint64_t) + bytes);
+  };
   edit_typed<List>(execution.keyspace(), args[1], [&](List& changed) {
-    erased = changed.erase_equal(args[3], all_if_zero(*number), direction);
+    erased = changed.erase_equal(args[3], all_if_zero(*number), direction, count_memory);
     if (erased > 0) report(execution.keyspace(), "lrem", args[1]);
     return erased > 0;
   });
@@ -432,7 +442,8 @@ Reply do_rpoplpush(Execution& execution, Args args) {
 
 // clang-format off
 constexpr Command kListCommands[] = {
-    {.name = "lindex", .arity = 3, .keys = one_key(Use::kRead), .run = do_lindex, .since = "1.0.0",
+    {.name = "lindex", .arity = 3, .keys = one_key(Use::kRead), .run = do_lindex,
+     .needs_cells = needs_indexed_element, .since = "1.0.0",
      .syntax = "key index", .summary = "Reads the element at a position."},
     {.name = "linsert", .arity = 5, .flags = kGrows, .keys = one_key(Use::kInsert),
      .run = do_linsert, .work = kOnOneSearch, .since = "2.2.0",
@@ -442,49 +453,57 @@ constexpr Command kListCommands[] = {
      .run = do_llen,
      .since = "1.0.0", .syntax = "key", .summary = "Counts the elements of a list."},
     {.name = "lmove", .arity = 5, .flags = kGrows, .keys = two_keys(Use::kTake, Use::kInsert),
-     .run = do_lmove, .since = "6.2.0",
+     .run = do_lmove, .needs_cells = needs_end_of_source, .since = "6.2.0",
      .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
      .summary = "Moves an element from an end of one list to an end of another."},
     {.name = "lmpop", .arity = -4, .flags = kFrees, .keys = counted_keys(Use::kTake, 1),
-     .is_pop = true, .run = do_lmpop, .since = "7.0.0",
+     .is_pop = true, .run = do_lmpop, .needs_cells = needs_popped_elements, .since = "7.0.0",
      .syntax = "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .summary = "Takes elements from the first of the lists that has any."},
     {.name = "lpop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .is_pop = true, .run = do_lpop, .since = "1.0.0", .syntax = "key [count]",
+     .is_pop = true, .run = do_lpop,
+     .needs_cells = needs_first_elements, .since = "1.0.0", .syntax = "key [count]",
      .summary = "Takes elements from the head of a list."},
     {.name = "lpos", .arity = -3, .keys = one_key(Use::kRead), .run = do_lpos,
      .work = {work_to_compare_all}, .since = "6.0.6",
      .syntax = "key element [RANK rank] [COUNT count] [MAXLEN length]",
      .summary = "Tells where a value occurs in a list."},
     {.name = "lpush", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
-     .run = do_lpush, .since = "1.0.0", .syntax = "key element [element ...]",
+     .run = do_lpush,
+     .needs_cells = needs_no_cells, .since = "1.0.0", .syntax = "key element [element ...]",
      .summary = "Puts elements at the head of a list, which may be new."},
     {.name = "lpushx", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
-     .run = do_lpushx, .since = "2.2.0", .syntax = "key element [element ...]",
+     .run = do_lpushx,
+     .needs_cells = needs_no_cells, .since = "2.2.0", .syntax = "key element [element ...]",
      .summary = "Like LPUSH, but never creates the list."},
     {.name = "lrange", .arity = 4, .keys = one_key(Use::kRead), .run = do_lrange,
-     .work = {.replied = count_in_range}, .since = "1.0.0", .syntax = "key start stop",
+     .work = {.replied = count_in_range},
+     .needs_cells = needs_element_range, .since = "1.0.0", .syntax = "key start stop",
      .summary = "Reads the elements between two positions."},
     {.name = "lrem", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove), .run = do_lrem,
      .work = kOnOneSearch, .since = "1.0.0", .syntax = "key count element",
      .summary = "Removes some or all occurrences of a value."},
     {.name = "lset", .arity = 4, .flags = kGrows, .keys = one_key(Use::kUpdate), .run = do_lset,
-     .since = "1.0.0", .syntax = "key index element",
+     .needs_cells = needs_indexed_element, .since = "1.0.0", .syntax = "key index element",
      .summary = "Replaces the element at a position."},
     {.name = "ltrim", .arity = 4, .flags = kFrees, .keys = one_key(Use::kRemove), .run = do_ltrim,
-     .since = "1.0.0", .syntax = "key start stop",
+     .needs_cells = needs_trimmed_edges, .since = "1.0.0", .syntax = "key start stop",
      .summary = "Keeps only the elements between two positions."},
     {.name = "rpop", .arity = -2, .flags = kFrees | kFast, .keys = one_key(Use::kTake),
-     .is_pop = true, .run = do_rpop, .since = "1.0.0", .syntax = "key [count]",
+     .is_pop = true, .run = do_rpop,
+     .needs_cells = needs_last_elements, .since = "1.0.0", .syntax = "key [count]",
      .summary = "Takes elements from the tail of a list."},
     {.name = "rpoplpush", .arity = 3, .flags = kGrows, .keys = two_keys(Use::kTake, Use::kInsert),
-     .run = do_rpoplpush, .since = "1.2.0", .syntax = "source destination",
+     .run = do_rpoplpush,
+     .needs_cells = needs_tail_of_source, .since = "1.2.0", .syntax = "source destination",
      .summary = "Moves the tail of one list to the head of another."},
     {.name = "rpush", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
-     .run = do_rpush, .since = "1.0.0", .syntax = "key element [element ...]",
+     .run = do_rpush,
+     .needs_cells = needs_no_cells, .since = "1.0.0", .syntax = "key element [element ...]",
      .summary = "Puts elements at the tail of a list, which may be new."},
     {.name = "rpushx", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kInsert),
-     .run = do_rpushx, .since = "2.2.0", .syntax = "key element [element ...]",
+     .run = do_rpushx,
+     .needs_cells = needs_no_cells, .since = "2.2.0", .syntax = "key element [element ...]",
      .summary = "Like RPUSH, but never creates the list."},
 };
 // clang-format on

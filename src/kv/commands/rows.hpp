@@ -4,6 +4,7 @@
 
 #include "kv/commands/estimates.hpp"
 #include "kv/commands/execution.hpp"
+#include "kv/core/cell_needs.hpp"
 #include "kv/core/option_reader.hpp"
 
 // For the files that have commands. Each ends with its rows; see CONTRIBUTING.md.

@@ -16,8 +16,9 @@ const collection::Stream* find_stream(const Keyspace& keyspace, std::string_view
   return find_typed<collection::Stream>(keyspace, key).value_or(nullptr);
 }
 
+// It loads no part, so a result above zero may be too high.
 std::uint64_t entries_after(const collection::Stream& stream, collection::StreamId id) {
-  return stream.count() - stream.count_below(id) - (stream.find_entry(id) ? 1 : 0);
+  return stream.count() - stream.bounds_after(id).begin;
 }
 
 std::uint64_t available_in_stream(const Keyspace& keyspace, const Awaited& awaited) {

@@ -2,6 +2,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/commands/list_needs.hpp"
 #include "kv/commands/pop_options.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/commands/waiting.hpp"
@@ -114,23 +115,29 @@ std::optional<Waiting> waits_to_move(const Keyspace&, Args args, std::span<std::
 // clang-format off
 constexpr Command kWaitingCommands[] = {
     {.name = "blmove", .arity = 6, .flags = kNoScript | kGrows,
-     .keys = two_keys(Use::kTake, Use::kInsert), .run = do_blmove, .waits = waits_to_move,
+     .keys = two_keys(Use::kTake, Use::kInsert), .run = do_blmove,
+     .needs_cells = needs_end_of_source, .waits = waits_to_move,
      .since = "6.2.0", .syntax = "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
      .summary = "Like LMOVE, but waits while the source is empty."},
     {.name = "blmpop", .arity = -5, .keys = counted_keys(Use::kTake, 2), .is_pop = true,
-     .run = do_blmpop, .waits = waits_for_several<Type::kList>, .since = "7.0.0",
+     .run = do_blmpop,
+     .needs_cells = needs_popped_elements,
+     .waits = waits_for_several<Type::kList>, .since = "7.0.0",
      .syntax = "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
      .summary = "Like LMPOP, but waits while all lists are empty."},
     {.name = "blpop", .arity = -3, .flags = kNoScript, .keys = kKeysBeforeTimeout, .is_pop = true,
-     .run = do_blpop, .waits = waits_to_pop<Type::kList>, .since = "2.0.0",
+     .run = do_blpop,
+     .needs_cells = needs_first_element, .waits = waits_to_pop<Type::kList>, .since = "2.0.0",
      .syntax = "key [key ...] timeout",
      .summary = "Takes the head of the first list that has one, or waits."},
     {.name = "brpop", .arity = -3, .flags = kNoScript, .keys = kKeysBeforeTimeout, .is_pop = true,
-     .run = do_brpop, .waits = waits_to_pop<Type::kList>, .since = "2.0.0",
+     .run = do_brpop,
+     .needs_cells = needs_last_element, .waits = waits_to_pop<Type::kList>, .since = "2.0.0",
      .syntax = "key [key ...] timeout",
      .summary = "Takes the tail of the first list that has one, or waits."},
     {.name = "brpoplpush", .arity = 4, .flags = kNoScript | kGrows,
-     .keys = two_keys(Use::kTake, Use::kInsert), .run = do_brpoplpush, .waits = waits_to_move,
+     .keys = two_keys(Use::kTake, Use::kInsert), .run = do_brpoplpush,
+     .needs_cells = needs_tail_of_source, .waits = waits_to_move,
      .since = "2.2.0", .syntax = "source destination timeout",
      .summary = "Like RPOPLPUSH, but waits while the source is empty."},
     {.name = "bzmpop", .arity = -5, .keys = counted_keys(Use::kTake, 2), .is_pop = true,

@@ -140,6 +140,7 @@ struct ReadContext {
   }
 };
 
+struct CellNeeds;
 struct Execution;
 struct Reading;
 struct Waiting;
@@ -175,6 +176,8 @@ struct Command {
                ScriptHandler>
       run = {};
   Work work = {};
+  // Names the cells that a call needs of a list or stream among its keys. Null means any.
+  void (*needs_cells)(CellNeeds& needs) = {};
   // How a call waits; nullopt if it does not, or is malformed. `words` end with `args`, and are
   // sent again for each try; the function may rewrite them.
   std::optional<Waiting> (*waits)(const Keyspace&, Args args, std::span<std::string> words) = {};

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "collection/pass_meter.hpp"
 #include "kv/core/memory_growth.hpp"
 #include "kv/core/reply.hpp"
 #include "kv/core/request_limits.hpp"
@@ -64,6 +65,7 @@ class RequestBudget {
   }
   std::uint64_t script_memory_bytes() const { return script_memory_bytes_; }
   MemoryGrowth& growth() { return growth_; }
+  collection::PassMeter& passes() { return passes_; }
 
   // Stops the request. Only the first limit reached is recorded.
   void stop(Limit limit) {
@@ -86,6 +88,7 @@ class RequestBudget {
   std::uint64_t reply_bytes_max_;
   std::uint64_t script_memory_bytes_;
   MemoryGrowth growth_;
+  collection::PassMeter passes_;
   std::optional<Limit> reached_;
   std::string error_;
 };

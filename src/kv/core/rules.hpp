@@ -146,6 +146,7 @@ inline constexpr Feature kSizesFromStubs{10};     // LLEN, MEMORY USAGE and the 
 inline constexpr Feature kPrefixCounts{10};       // the keys of a new index's prefixes are counted in steps
 inline constexpr Feature kJsonEstimates{10};      // all reads of JSON documents estimate the work of their paths
 inline constexpr Feature kLimitAdvice{10};        // the OOM of a script or transaction also names memory-limit
+inline constexpr Feature kParts{10};              // with tiering, lists and streams go to the disk in parts
 }  // namespace feature
 // clang-format on
 

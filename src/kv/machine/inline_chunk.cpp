@@ -16,6 +16,28 @@ std::size_t pair_tail_bytes(Type type) {
   return type == Type::kString ? 0 : sizeof(std::uint32_t);
 }
 
+// Returns the length that a value or a piece has in a backup.
+std::size_t inline_bytes_of(std::uint32_t mark, Type type, std::string_view stored) {
+  Reader in(stored);
+  if (mark == kStubs) return get_stub(type, in).length;
+  if (mark != kPartStubs) return stored.size();
+  const collection::Stub::Cells cells = get_part_stub(type, in).cells;
+  return type == Type::kList ? collection::List::piece_bytes_of(cells.count, cells.text)
+                             : collection::Stream::piece_bytes_of(cells.count, cells.text);
+}
+
+std::expected<std::string, std::string> piece_of(Type type, const NodeRef& stub) {
+  Content content = make_content(type);
+  const DirectReads reads;
+  std::string piece;
+  const auto put = [&](auto& value) {
+    value.cells().exchange({}, {&stub, 1});
+    return value.put_piece(value.piece_at(0), SIZE_MAX, piece) == 0;
+  };
+  if (read_or([&] { return with_sequence(content, put); }, false)) return piece;
+  return std::unexpected(reads.failure());
+}
+
 }  // namespace
 
 std::optional<InlineChunk> InlineChunk::of(std::string chunk) {
@@ -40,10 +62,9 @@ bool InlineChunk::split(Reader in) {
     const std::uint8_t type = number == count ? 0 : in.u8();
     if (type >= kTypeCount) in.fail();
     for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
-      const Item item{chunk_.size() - in.remaining(), Type{type}, (number & kStubs) != 0, i == 0};
+      const Item item{chunk_.size() - in.remaining(), Type{type}, number - count, i == 0};
       const Pair pair = pair_of(item, in);
-      Reader stub(pair.value);
-      const std::size_t value = item.is_cold ? get_stub(item.type, stub).length : pair.value.size();
+      const std::size_t value = inline_bytes_of(item.mark, item.type, pair.value);
       add(item, kPairBytes + pair.key.size() + value + pair_tail_bytes(item.type));
     }
   }
@@ -62,12 +83,23 @@ void InlineChunk::add(Item item, std::size_t bytes) {
 
 // A stub is stored like a string, whatever the type of its value.
 Pair InlineChunk::pair_of(const Item& item, Reader& in) {
-  return get_pair(item.is_cold ? Type::kString : item.type, in);
+  return get_pair(item.mark == kStubs ? Type::kString : item.type, in);
+}
+
+std::expected<std::string, std::string> InlineChunk::read(const Item& item, const Pair& pair,
+                                                          ColdStorage& storage) {
+  Reader in(pair.value);
+  if (item.mark == kPartStubs) {
+    const StoredPart part = get_part_stub(item.type, in);
+    return piece_of(item.type, part.make_stub(storage.file(part.record.file)));
+  }
+  const StoredStub stub = get_stub(item.type, in);
+  return storage.file(stub.file)->read(stub.offset, stub.length);
 }
 
 void InlineChunk::expect_reads(const Part& part, ColdStorage& storage) const {
   for (const Item& item : std::span(items_).subspan(part.first, part.end - part.first)) {
-    if (!item.is_cold) continue;
+    if ((item.mark & kStubs) == 0) continue;
     Reader in(std::string_view(chunk_).substr(item.offset));
     Reader bytes(pair_of(item, in).value);
     const StoredStub stub = get_stub(item.type, bytes);
@@ -96,11 +128,8 @@ std::expected<std::string, std::string> InlineChunk::make(std::size_t part,
     Reader in(std::string_view(chunk_).substr(item.offset));
     Pair pair = pair_of(item, in);
     std::expected<std::string, std::string> record;
-    if (item.is_cold) {
-      Reader bytes(pair.value);
-      const StoredStub stub = get_stub(item.type, bytes);
-      const ColdFileRef file = storage.file(stub.file);
-      record = file->read(stub.offset, stub.length);
+    if ((item.mark & kStubs) != 0) {
+      record = read(item, pair, storage);
       if (!record) {
         return std::unexpected("the value of the key '" + printable(pair.key, 128) +
                                "' can't be read: " + record.error());

@@ -30,7 +30,7 @@ class InlineChunk {
   struct Item {
     std::size_t offset;  // of its pair
     Type type;
-    bool is_cold;
+    std::uint32_t mark;  // of its run; see mark_of_run()
     bool begins_run;
   };
   struct Part {
@@ -43,6 +43,9 @@ class InlineChunk {
   void add(Item item, std::size_t bytes);
   void expect_reads(const Part& part, ColdStorage& storage) const;
   static Pair pair_of(const Item& item, Reader& in);
+  // Returns the value for a stub, or the piece for the stub of a part.
+  static std::expected<std::string, std::string> read(const Item& item, const Pair& pair,
+                                                      ColdStorage& storage);
 
   std::string chunk_;
   std::size_t head_bytes_ = 0;  // the kind and the database, with which each part begins

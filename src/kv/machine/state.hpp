@@ -49,8 +49,8 @@ struct State {
   Reply execute(const Call& call, Execution& execution);
   // Executes a pop, and holds the elements that it takes.
   Reply execute_pop(const Call& call, Execution& execution);
-  // Executes the request and reports its reply. Returns false, and sets `halt`, if the request
-  // needs a value that this node can't read.
+  // Executes the request and reports its reply. Returns false if the request is postponed. It
+  // also does, and sets `halt`, if the request needs a value that this node can't read.
   bool try_execute(const CommandBatch& batch, const Call& call, Execution& execution,
                    std::uint64_t seq);
   Reply read(const Call& call, const ReadContext& context, std::uint64_t work_max,

@@ -96,7 +96,10 @@ bool StateBuilder::load(const std::vector<Run>& runs) {
 bool StateBuilder::load(const Run& run, const Pair& pair) {
   if (pair.type != Type::kString && !run.has_stubs) {
     if (type_of(unfinished_) != pair.type) unfinished_ = make_content(pair.type);
-    if (!add_piece(unfinished_, pair.value)) return false;
+    if (!(run.has_parts ? add_part(pair) : add_piece(unfinished_, pair.value))) return false;
+    may_cool_unfinished_ = !pair.is_complete && may_have_parts(pair.type) &&
+                           has(state_->rules, feature::kParts) &&
+                           !state_->feeds.is_stream_anywhere(pair.key);
     if (!pair.is_complete) return true;
     if (is_void(unfinished_)) return false;
   }
@@ -105,6 +108,13 @@ bool StateBuilder::load(const Run& run, const Pair& pair) {
   EntryHandle entry = entry_of(run, pair);
   entry->set_revision(pair.revision);
   return keyspace.stored().restore(run.slot, std::move(entry), state_->rules);
+}
+
+bool StateBuilder::add_part(const Pair& pair) {
+  Reader in(pair.value);
+  const StoredPart part = get_part_stub(pair.type, in);
+  const NodeRef stub = part.make_stub(cold_.storage->file(part.record.file));
+  return with_sequence(unfinished_, [&](auto& value) { return value.add_stub(stub); });
 }
 
 EntryHandle StateBuilder::entry_of(const Run& run, const Pair& pair) {
@@ -127,16 +137,24 @@ bool StateBuilder::load(std::vector<ListedFile> files) {
 bool StateBuilder::maybe_cool() {
   Databases& databases = state_->databases;
   const std::uint64_t bytes_max = cold_.memory.bytes_max;
-  if (cold_.storage == nullptr || databases.memory() - databases.cold().saved_memory <= bytes_max)
+  const collection::Node* cells = may_cool_unfinished_ ? cells_of(unfinished_) : nullptr;
+  const std::uint64_t hot = weight_before(cells, UINT64_MAX) - parts_below(cells).weight;
+  if (cold_.storage == nullptr ||
+      databases.memory() - databases.cold().saved_memory + hot <= bytes_max)
     return true;
   if (!databases.tiering().is_on) {
     if (!cold_.cools_without_tiering && !reader_.has_stubs()) return true;
     databases.set_tiering({.is_on = true});
     is_tiering_temporary_ = true;
   }
-  const std::uint64_t keys_before = databases.cold().keys;
-  const auto cooled = state_->cooler.cool_now(*cold_.storage, bytes_max - bytes_max / 8);
-  has_cooled_ |= databases.cold().keys > keys_before;
+  const auto saved = [&] {
+    return databases.cold().saved_memory + databases.cold().keys +
+           parts_below(cells_of(unfinished_)).weight;
+  };
+  const std::uint64_t saved_before = saved();
+  auto cooled = state_->cooler.cool_now(*cold_.storage, bytes_max - bytes_max / 8);
+  if (cooled && hot > bytes_max / 8) cooled = state_->cooler.cool_now(*cold_.storage, unfinished_);
+  has_cooled_ |= saved() > saved_before;
   if (cooled) return true;
   // A node must start on a full disk, so that keys can be deleted.
   if (bytes_max < cold_.memory.uncooled_bytes_max) {

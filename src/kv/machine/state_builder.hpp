@@ -54,11 +54,13 @@ class StateBuilder {
   bool load(const std::vector<Run>& runs);
   bool load(const Run& run, const Pair& pair);
   bool load(std::vector<ListedFile> files);
+  bool add_part(const Pair& pair);
   EntryHandle entry_of(const Run& run, const Pair& pair);
   bool maybe_cool();
 
   ColdLoading cold_;
   bool has_cooled_ = false;
+  bool may_cool_unfinished_ = false;
   bool is_tiering_temporary_ = false;  // see ColdLoading::cools_without_tiering
   std::string cooling_failure_;
   std::vector<ListedFile> listed_files_;

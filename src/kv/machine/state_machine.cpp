@@ -117,6 +117,7 @@ bool State::try_execute(const CommandBatch& batch, const Call& call, Execution& 
     if (can_undo) journal.undo();
     halt = can_undo || databases.changes() == changes_before ? Halt::kBeforeRequest
                                                              : Halt::kInsideRequest;
+    if (execution.is_postponed) halt = Halt::kNone;
     notifier.published_count = nullptr;
     work_done = work_before;
     execution.draws = draws_before;

@@ -11,6 +11,8 @@
 
 #include "collection/compaction.hpp"
 #include "kv/acl/users.hpp"
+#include "kv/cold/damage.hpp"
+#include "kv/cold/needed_values.hpp"
 #include "kv/commands/waiting.hpp"
 #include "kv/core/import_state.hpp"
 #include "kv/core/removals.hpp"
@@ -92,12 +94,15 @@ class StateMachine {
   Halt halt() const;  // is_inside_entry() is true during a halt
   // EntryRequests::position() of the request before which the entry has paused; otherwise zero.
   std::size_t position_in_entry() const;
-  // Visits the cold entries whose values the request declares and needs, without reading them. It
+  // Visits the cold values and parts that the request declares and needs, without reading them. It
   // stops when their weight exceeds `bytes_max`, unless that is zero.
-  void for_each_cold_value(const Call& call, std::uint64_t bytes_max,
-                           absl::FunctionRef<void(const Entry&)> visit) const;
-  // Loads these values. Returns false if one can't be read.
+  void for_each_cold_record(const Call& call, std::uint64_t bytes_max,
+                            absl::FunctionRef<void(const NeededRecord&)> visit) const;
+  // Loads these records. Returns false if one can't be read.
   bool can_read_values_of(const Call& call, std::uint64_t bytes_max) const;
+  // Whether the request may load further parts of a declared key for which `is_meant` is true.
+  bool may_load_any_part(const Call& call,
+                         absl::FunctionRef<bool(std::string_view)> is_meant) const;
   const Allowance& allowance() const;  // of the last entry
   std::uint64_t take_value_lookups();  // see Databases::count_lookup()
 
@@ -181,7 +186,8 @@ class StateMachine {
   // The bytes that all data takes on a disk, and their limit; see Tiering::disk_bytes_max().
   std::uint64_t footprint_on_disk() const;
   std::uint64_t disk_bytes_max() const;
-  Cooler& cooler();  // valid as long as eviction()
+  Cooler& cooler();
+  Repairs repairs();  // valid as long as eviction()
   // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
   // nothing.
   bool compact(collection::Compaction& compaction);

@@ -40,6 +40,10 @@ Cooler& StateMachine::cooler() {
   return state_->cooler;
 }
 
+Repairs StateMachine::repairs() {
+  return Repairs(state_->databases);
+}
+
 void StateMachine::limit_compiled_code(std::uint64_t maxmemory) {
   constexpr std::uint64_t kLeastBytes = 2 << 20, kMostBytes = 256 << 20;
   const std::uint64_t bytes =

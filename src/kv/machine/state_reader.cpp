@@ -80,20 +80,25 @@ Run StateReader::read_run(std::uint32_t database, Reader& in) {
   const auto number = in.u32();
   const std::uint32_t count = number & ~(kCollections | kStubs);
   const std::uint8_t type = number == count ? 0 : in.u8();
-  run.has_stubs = (number & kStubs) != 0;
+  const std::uint32_t mark = number - count;
+  run.has_stubs = mark == kStubs;
+  run.has_parts =
+      mark == kPartStubs && may_have_parts(Type{type}) && has(header_.rules, feature::kParts);
   if (!rules_have_type(header_.rules, type) ||
-      number - count != mark_of_run(Type{type}, run.has_stubs))
+      (!run.has_parts && mark != mark_of_run(Type{type}, run.has_stubs)))
     in.fail();
-  has_stubs_ |= run.has_stubs && in.ok();
-  if (run.has_stubs && stubs_ == Stubs::kRefused) in.fail();
+  has_stubs_ |= (mark & kStubs) != 0 && in.ok();
+  if ((mark & kStubs) != 0 && stubs_ == Stubs::kRefused) in.fail();
   if (count == 0 || count > in.remaining() / kPairBytes) in.fail();
   if (!in.ok()) return run;
   run.pairs.reserve(count);
   for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
     Pair& pair = run.pairs.emplace_back(get_pair(run.has_stubs ? Type::kString : Type{type}, in));
     pair.type = Type{type};
-    if (Reader stub(pair.value); run.has_stubs) {
-      unlisted_files_.insert(get_stub(pair.type, stub).file);
+    if (Reader stub(pair.value); run.has_stubs || run.has_parts) {
+      const StoredStub record =
+          run.has_parts ? get_part_stub(pair.type, stub).record : get_stub(pair.type, stub);
+      unlisted_files_.insert(record.file);
       if (!stub.finished()) in.fail();
     }
     const std::uint16_t slot = key_slot(pair.key);

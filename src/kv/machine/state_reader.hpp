@@ -18,6 +18,7 @@ struct Run {
   std::uint16_t slot = 0;
   std::vector<Pair> pairs;
   bool has_stubs = false;  // the values are stubs; see get_stub()
+  bool has_parts = false;  // the pieces are stubs; see get_part_stub()
 };
 
 // The decoded contents of one chunk.

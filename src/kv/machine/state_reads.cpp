@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "kv/cold/needed_parts.hpp"
 #include "kv/cold/needed_values.hpp"
 #include "kv/commands/estimates.hpp"
 #include "kv/compat/executors.hpp"
@@ -91,30 +92,33 @@ Reply StateMachine::read(const Call& call, const ReadContext& context, std::uint
 }
 
 // The LoadLimit refuses a request beyond `bytes_max`, so its further values are not needed.
-void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max,
-                                       absl::FunctionRef<void(const Entry&)> visit) const {
+void StateMachine::for_each_cold_record(const Call& call, std::uint64_t bytes_max,
+                                        absl::FunctionRef<void(const NeededRecord&)> visit) const {
   // Most requests have one key, and it is hot.
   const bool has_one_key = call.is_valid() && call.row->keys.has_only_one();
   if (has_one_key) {
     const Entry* entry = keyspace(call.database).tables().find(call.args[1]);
-    if (entry == nullptr || !entry->is_cold()) return;
+    if (entry == nullptr || (!entry->is_cold() && !entry->has_parts())) return;
   }
   std::uint64_t bytes = 0;
-  boost::unordered_flat_set<const Entry*> visited;
-  const auto visit_within_limit = [&](const Entry& entry) {
-    if (!entry.is_cold() || (bytes_max != 0 && bytes > bytes_max)) return;
-    if (!has_one_key && !visited.insert(&entry).second) return;
-    visit(entry);
-    bytes += entry.value_weight();
+  const ColdValue* first = nullptr;
+  boost::unordered_flat_set<const ColdValue*> others;
+  const auto visit_within_limit = [&](const NeededRecord& record) {
+    const ColdValue* value = &record.value();
+    if (value == first || (bytes_max != 0 && bytes > bytes_max)) return;
+    if (first != nullptr && !others.insert(value).second) return;
+    if (first == nullptr) first = value;
+    visit(record);
+    bytes += value->summary.weight;
   };
   const auto visit_command = [&](const Call& one) {
     if (!one.is_valid()) return;
-    for_each_needed_value(*one.row, keyspace(one.database), state_->feeds, one.args,
-                          visit_within_limit);
+    for_each_needed_record(*one.row, state_->databases, keyspace(one.database), state_->feeds,
+                           one.args, bytes_max, visit_within_limit);
   };
   const auto visit_key = [&](std::uint32_t database, std::string_view key) {
     const Entry* entry = keyspace(database).tables().find(key);
-    if (entry != nullptr) visit_within_limit(*entry);
+    if (entry != nullptr && entry->is_cold()) visit_within_limit({*entry});
   };
   if (call.is_valid() && call.row->for_each_staged_key != nullptr)
     call.row->for_each_staged_key(call.args, visit_key);
@@ -129,10 +133,35 @@ void StateMachine::for_each_cold_value(const Call& call, std::uint64_t bytes_max
 
 bool StateMachine::can_read_values_of(const Call& call, std::uint64_t bytes_max) const {
   const auto load_all = [&] {
-    for_each_cold_value(call, bytes_max, [](const Entry& entry) { entry.content(); });
+    for_each_cold_record(call, bytes_max, [](const NeededRecord& record) {
+      if (record.part == nullptr) return static_cast<void>(record.entry.content());
+      record.part->file().loaded_values().note_user(record.entry.key());
+      record.part->load();
+    });
     return true;
   };
   return read_or(load_all, false);
+}
+
+bool StateMachine::may_load_any_part(const Call& call,
+                                     absl::FunctionRef<bool(std::string_view)> is_meant) const {
+  bool may_load = false;
+  const auto examine = [&](const Call& one, bool is_alone) {
+    if (!one.is_valid() || one.has(flag::kIgnoresValues | flag::kNeedsOnlySize)) return;
+    for_each_key(one.row->keys, one.args, [&](std::size_t at) {
+      const Entry* entry = keyspace(one.database).tables().find(one.args[at]);
+      if (entry == nullptr || !entry->has_parts() || !is_meant(entry->key())) return;
+      const Use use = one.row->keys.use_at(at, one.args);
+      if (use == Use::kCreate || use == Use::kOverwrite || use == Use::kDelete) return;
+      const CellNeeds needs = cell_needs_of(*one.row, *entry, one.args, at, rules());
+      may_load |= needs.is_unbounded || (!is_alone && !needs.ranges.empty());
+    });
+  };
+  examine(call, true);
+  if (!call.has(flag::kTransaction)) return may_load;
+  const Transaction transaction = parse_transaction(call.args).value_or(Transaction());
+  for (const Args words : transaction.commands) examine(parse_logged_call(words), false);
+  return may_load;
 }
 
 std::uint64_t StateMachine::take_value_lookups() {

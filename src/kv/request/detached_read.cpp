@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kv/commands/estimates.hpp"
+#include "kv/core/common_replies.hpp"
 #include "kv/core/scratch_limit.hpp"
 #include "kv/request/request.hpp"
 
@@ -47,8 +48,9 @@ DetachedRead try_detach(const Command& command, const Reading& reading, Args arg
                words = std::vector<std::string>(args.begin(), args.end())] {
     const ReplyLimit reply_limit(context.memory);
     const std::vector<std::string_view> views(words.begin(), words.end());
-    return ScratchLimit::run(scratch_bytes,
-                             [&] { return execute(command, copy, rules, context, views); });
+    const DirectReads reads;
+    const auto run = [&] { return execute(command, copy, rules, context, views); };
+    return read_or([&] { return ScratchLimit::run(scratch_bytes, run); }, unreadable_value());
   };
   return {std::move(read), work};
 }

@@ -113,6 +113,15 @@ Reply execute_write(const Command& command, Execution& execution, Args args, Mem
   return reply;
 }
 
+// Executes a command whose result needs no check. If it throws, the journal is still open.
+Reply execute_unguarded(const Command& command, Execution& execution, Args args) {
+  if (!execution.needs_undo) return execute(command, execution, args);
+  execution.journal.begin();
+  Reply reply = execute(command, execution, args);
+  execution.journal.commit();
+  return reply;
+}
+
 // Executes a write outside a transaction or script. Undoes the write if it uses too much memory or
 // damages a feed's stream.
 //
@@ -127,7 +136,7 @@ Reply execute_guarded(const Command& command, Execution& execution, Args args, b
   const FeedWriter* feeds = growth.is_limited() && is_growing ? counted_feeds(execution) : nullptr;
   const bool may_run_away = feeds != nullptr && feeds->bytes_for(args) > growth.room();
   if (!growth.may_refuse(command) && !names_feed && !may_run_away)
-    return execute(command, execution, args);
+    return execute_unguarded(command, execution, args);
   execution.journal.begin();
   Reply reply = execute_write(command, execution, args, growth);
   if (auto misuse = names_feed ? execution.notifier.feed_writer->find_misuse() : std::nullopt) {
@@ -156,7 +165,7 @@ Reply execute_single(const Command& command, Execution& execution, Args args) {
   const bool names_feed =
       feed_writer != nullptr && command.is_write() && feed_writer->names_stream(args);
   Reply reply = may_grow || names_feed ? execute_guarded(command, execution, args, names_feed)
-                                       : execute(command, execution, args);
+                                       : execute_unguarded(command, execution, args);
   execution.work_done += estimate + execution.noted_work + full_bytes(reply) +
                          execution.databases.growth_since(weight, execution.rules);
   return reply;
@@ -239,8 +248,30 @@ Reply stop_at_cold_failure(RequestBudget& budget, const Run& run) {
     budget.stop(Limit::kUnreadable);
   } catch (const LoadLimitReached&) {
     budget.stop(Limit::kLoad);
+  } catch (const collection::PassMeter::LimitReached&) {
+    budget.spend(UINT64_MAX);
   }
   return Reply::null();
+}
+
+// Calls `run`, which executes a command of a transaction or script, and charges the parts that it
+// passes.
+template <class Run>
+Reply count_passes(const Command& command, const Keyspace& keyspace, RequestBudget& budget,
+                   const Run& run) {
+  if (!keyspace.tables().cold_rule().has_parts || is_script(command)) return run();
+  const collection::PassMeter::Scope counted(budget.passes(), budget.work_left());
+  Reply reply = run();
+  budget.spend(budget.passes().work());
+  return reply;
+}
+
+// A short request is executed again when its parts are read, so that the thread need not wait.
+void maybe_postpone(const PartNeeds& needs, Execution& execution) {
+  constexpr std::uint64_t kRepeatedWorkMax = 2 * kWorkAtOnce;
+  if (needs.missing.empty() || execution.budget->work_done() > kRepeatedWorkMax) return;
+  execution.is_postponed = execution.notifier.events->postpones_for(needs.missing);
+  if (execution.is_postponed) throw UnreadableValue();
 }
 
 // Calls `load`, which loads the cold values for a command of a transaction or script.
@@ -251,12 +282,31 @@ void load_for_part(std::uint32_t rules, RequestBudget& budget, const Load& load)
   budget.spend(LoadLimit::take_work());
 }
 
+Reply execute_long_pass(const Command& command, Execution& execution, Args args) {
+  collection::PassMeter meter;
+  const collection::PassMeter::Scope counted(meter, execution.request_limits.work());
+  execution.needs_undo = true;
+  try {
+    Reply reply = execution.executor.write(command, execution, args);
+    execution.work_done += meter.work();
+    return reply;
+  } catch (const collection::PassMeter::LimitReached&) {
+    if (execution.journal.is_open()) execution.journal.undo();
+    execution.work_done += meter.work();
+    return too_much_work(command);
+  }
+}
+
 Reply execute_tiered_request(const Command& command, Execution& execution, Args args) {
   const MemoryBudget& memory = execution.memory;
   const LoadLimit limit(memory.is_tiered ? memory.request_bytes_max : 0);
   try {
-    if (may_need_loading(command, execution.databases))
-      warm_needed_values(command, execution.databases, execution.keyspace(), execution.feeds, args);
+    const Keyspace& keyspace = execution.keyspace();
+    execution.needs_undo =
+        may_need_loading(command, execution.databases) &&
+        warm_needed_values(command, execution.databases, keyspace, execution.feeds, args).may_load;
+    if (may_pass_many_cells(command, keyspace, args, execution.rules))
+      return execute_long_pass(command, execution, args);
     return execution.executor.write(command, execution, args);
   } catch (const LoadLimitReached&) {
     if (execution.journal.is_open()) execution.journal.undo();
@@ -421,6 +471,7 @@ Reply execute_request(const Command& command, Execution& execution, Args args) {
   execution.noted_work = 0;
   execution.is_refused_for_memory = false;
   execution.aborts_at_error = false;
+  execution.needs_undo = false;
   execution.import_after.reset();
   if (command.has(flag::kAlone)) return execute(command, execution, args);
   const bool is_tiered = execution.memory.is_tiered ||
@@ -435,12 +486,16 @@ Reply execute_part(const Command& command, Execution& execution, Args args) {
   return stop_at_cold_failure(*execution.budget, [&] {
     if (keyspace.is_tiered()) {
       load_for_part(execution.rules, *execution.budget, [&] {
-        warm_needed_values(command, execution.databases, keyspace, execution.feeds, args);
+        maybe_postpone(
+            warm_needed_values(command, execution.databases, keyspace, execution.feeds, args),
+            execution);
       });
     }
-    return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
-      return writes ? execute_write_part(command, execution, args)
-                    : execute(command, execution, args);
+    return count_passes(command, keyspace, *execution.budget, [&] {
+      return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
+        return writes ? execute_write_part(command, execution, args)
+                      : execute(command, execution, args);
+      });
     });
   });
 }
@@ -453,8 +508,10 @@ Reply execute_part(const Command& command, Reading& reading, Args args) {
       load_for_part(reading.rules, *reading.budget,
                     [&] { load_needed_values(command, reading.databases, keyspace, args); });
     }
-    return count_part(command, keyspace, reading.rules, args, *reading.budget,
-                      [&] { return execute(command, reading, args); });
+    return count_passes(command, keyspace, *reading.budget, [&] {
+      return count_part(command, keyspace, reading.rules, args, *reading.budget,
+                        [&] { return execute(command, reading, args); });
+    });
   });
 }
 

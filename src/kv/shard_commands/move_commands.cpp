@@ -1,7 +1,10 @@
 #include "kv/shard_commands/move_commands.hpp"
 
 #include <algorithm>
+#include <map>
+#include <vector>
 
+#include "base/work_meter.hpp"
 #include "kv/commands/rows.hpp"
 #include "kv/core/number_floor.hpp"
 #include "kv/request/state_limits.hpp"
@@ -231,11 +234,34 @@ void for_each_key_of_chunk(Args args, StagedKeyVisitor visit) {
   if (const auto stage = decode_move<StageMove>(args)) for_each_changed_key(stage->records, visit);
 }
 
+// A chunk can't be undone. So if it may need parts of a key, it is first tried on a copy of that
+// key. This loads the parts, or throws before anything has changed.
+void load_changed_parts(const Keyspace& keyspace, std::string_view records) {
+  const WorkMeter hidden;
+  std::map<std::string_view, std::vector<std::string_view>> changes;
+  for (Reader in(records); !in.at_end();) {
+    const MoveRecord record = MoveRecord::decode(in);
+    if (in.ok() && record.kind == MoveRecord::Kind::kCollectionChange)
+      changes[record.pair.key].push_back(record.pair.value);
+  }
+  for (const auto& [key, of_key] : changes) {
+    const Entry* entry = keyspace.tables().find(key);
+    const auto needs_parts = [&](std::string_view one) { return may_load_parts(*entry, one); };
+    if (entry == nullptr || !entry->has_parts() || std::ranges::none_of(of_key, needs_parts))
+      continue;
+    loaded_values_of_parts(*entry).note_user(key);
+    const EntryHandle copy(key, *entry);
+    collection::Garbage garbage;
+    for (const std::string_view change : of_key) change_collection(copy, change, garbage);
+  }
+}
+
 Reply apply_move(Execution& execution, const StageMove& stage) {
   if (execution.databases.has_cold_values()) {
     for_each_changed_key(stage.records, [&](std::uint32_t database, std::string_view key) {
       warm_staged_key(execution.databases, database, key);
     });
+    load_changed_parts(execution.databases[0], stage.records);
   }
   execution.work_done += stage.records.size();
   return take_chunk(execution, stage.id, stage.revisions, [&](const Incoming& step) {

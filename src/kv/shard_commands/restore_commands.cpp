@@ -227,7 +227,8 @@ bool load_restored_record(Execution& execution, Reader& in) {
 }
 
 // Reads one record, and visits the keys whose values load_restored_record() will need for it.
-void for_each_key_of_record(Reader& in, StagedKeyVisitor visit) {
+// Returns the encoded feeds if the record has any.
+std::string_view for_each_key_of_record(Reader& in, StagedKeyVisitor visit) {
   switch (RestoreRecord{in.u8()}) {
     case RestoreRecord::kPair: {
       const std::uint32_t database = in.u32();
@@ -235,28 +236,31 @@ void for_each_key_of_record(Reader& in, StagedKeyVisitor visit) {
       if (database >= kDatabasesMax || type >= kTypeCount) break;
       const Pair pair = get_pair(Type{type}, in);
       if (pair.piece > 0) visit(database, pair.key);
-      return;
+      return {};
     }
     case RestoreRecord::kScript:
       get_script(in);
-      return;
+      return {};
     case RestoreRecord::kSession:
       get_session(in);
-      return;
-    case RestoreRecord::kFeeds:
-      if (Feeds feeds; feeds.restore(in.bytes())) {
+      return {};
+    case RestoreRecord::kFeeds: {
+      const std::string_view encoded = in.bytes();
+      if (Feeds feeds; feeds.restore(encoded)) {
         for (const Feed& feed : feeds) visit(feed.database, feed.stream);
       }
-      return;
+      return encoded;
+    }
     case RestoreRecord::kSwap:
       in.u32();
       in.u64();
-      return;
+      return {};
     case RestoreRecord::kNumbers:
       RestoredNumbers::decode(in);
-      return;
+      return {};
   }
   in.fail();
+  return {};
 }
 
 void for_each_key_of_load(Args args, StagedKeyVisitor visit) {
@@ -280,12 +284,13 @@ Reply do_import_load(Execution& execution, Args args) {
   if (state.offset != before) return restore_is_over();
   if (execution.memory.is_set() && fill_of(execution) > execution.memory.footprint_max)
     return out_of_room(execution);
-  if (execution.databases.has_cold_values()) {
-    for_each_key_of_load(args, [&](std::uint32_t database, std::string_view key) {
-      warm_staged_key(execution.databases, database, key);
-    });
-  }
   const std::string records = joined_arguments(args.subspan(5));
+  Databases& databases = execution.databases;
+  const auto warm = [&](std::uint32_t database, std::string_view key) {
+    warm_staged_key(databases, database, key);
+  };
+  for (Reader in(records); databases.has_cold_values() && in.ok() && !in.at_end();)
+    warm_staged_streams(databases, for_each_key_of_record(in, warm));
   execution.work_done += records.size();
   for (Reader in(records); !in.at_end(); ++state.writes) {
     execution.work_done += kRecordWork;

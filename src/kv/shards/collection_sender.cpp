@@ -163,7 +163,7 @@ class CollectionSender::Update {
 
 std::uint64_t CollectionSender::Update::search() {
   const VersionPair::Trees& trees = pair_.sections[searched_];
-  if (!difference_) difference_.emplace(trees.before, trees.after);
+  if (!difference_) difference_.emplace(trees.before, trees.after, trees.digest_of);
   if (!difference_->is_complete()) return difference_->step();
   add_edits(difference_->splices());
   difference_.reset();
@@ -276,6 +276,18 @@ bool CollectionSender::put_rest(ChunkWriter& chunk) {
   return is_done;
 }
 
+void CollectionSender::fetch_rest(std::size_t bytes, ValueHold& parts) const {
+  if (!version_->has_parts()) return;
+  const collection::Node* cells = version_->cells();
+  const std::uint64_t begin = held_.value_or(0);
+  const std::uint64_t last = cells_within(cells, weight_before(cells, begin) + bytes);
+  loaded_values_of_parts(*version_).note_user(version_->key());
+  for_each_part(cells, {begin, std::max(begin, last) + 1}, [&](const PartStub& part, CellRange) {
+    parts.add(part.record());
+    return true;
+  });
+}
+
 std::uint64_t CollectionSender::backlog(const Entry& entry, std::uint64_t& effort_left) const {
   if (entry.is_cold()) effort_left -= std::min(effort_left, entry.value_weight());  // for the load
   if (update_ || !held_ || effort_left == 0) return weight_of(entry);
@@ -289,6 +301,14 @@ std::uint64_t CollectionSender::backlog(const Entry& entry, std::uint64_t& effor
 void CollectionSender::discard(collection::Garbage& garbage) {
   if (update_) update_->discard(garbage);
   version_.discard_large(garbage);
+}
+
+bool may_load_parts(const Entry& entry, std::string_view change) {
+  Reader in(change);
+  const auto [kind, section, number, remainder] = CollectionChange::decode(in);
+  if (section.kind != ValueSection::Kind::kMain) return false;
+  return kind == CollectionChange::Kind::kErase ||
+         (kind == CollectionChange::Kind::kInsert && number != entry.count());
 }
 
 bool change_collection(const EntryHandle& entry, std::string_view change,

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "kv/shards/move_records.hpp"
+#include "kv/store/loaded_values.hpp"
 
 namespace holdfast::kv {
 
@@ -18,8 +19,8 @@ namespace holdfast::kv {
 // 3. Insert elements.
 // This order keeps the collection valid throughout, so the target can write a snapshot at any time.
 //
-// The kept version is never cold. If the key was cooled since, the two share no nodes, so comparing
-// them takes longer.
+// The kept version is never cold as a whole, but may have parts. If the key was cooled since, the
+// two share no nodes, so comparing them takes longer.
 class CollectionSender {
  public:
   explicit CollectionSender(const Entry& entry);
@@ -42,6 +43,8 @@ class CollectionSender {
   // REQUIRES: put_changes() has returned true.
   bool put_rest(ChunkWriter& chunk);
 
+  // Adds the parts that put_rest() needs for its next `bytes`.
+  void fetch_rest(std::size_t bytes, ValueHold& parts) const;
   // Estimates the bytes needed to bring the target up to date with `entry`. If the comparison
   // exhausts `effort_left`, returns the size of the whole key.
   std::uint64_t backlog(const Entry& entry, std::uint64_t& effort_left) const;
@@ -61,6 +64,8 @@ class CollectionSender {
   std::unique_ptr<Update> update_;          // null if there are no changes to be sent
 };
 
+// Whether change_collection() may divide a stub of this entry.
+bool may_load_parts(const Entry& entry, std::string_view change);
 // Applies a change from a CollectionSender at the target shard. Returns false if the change is
 // invalid for the entry, or if it carries a digest that the collection does not match.
 bool change_collection(const EntryHandle& entry, std::string_view change,

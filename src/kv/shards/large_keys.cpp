@@ -84,6 +84,11 @@ void LargeKeys::put_next(const Keyspace& keyspace, ChunkWriter& chunk) {
   }
 }
 
+void LargeKeys::fetch_parts(std::size_t bytes, ValueHold& parts) const {
+  const auto found = current_ ? collections_.find(*current_) : collections_.end();
+  if (found != collections_.end()) found->second.fetch_rest(bytes, parts);
+}
+
 void LargeKeys::refresh_next(const Keyspace& keyspace, ChunkWriter& chunk) {
   std::string key = std::move(refreshing_.extract(refreshing_.begin()).value());
   const Entry* entry = keyspace.tables().find(key);

@@ -42,6 +42,8 @@ class LargeKeys {
   // Continues sending. Some calls add no record to `chunk`, because they spend their time on
   // comparing versions. REQUIRES: is_sending().
   void put_next(const Keyspace& keyspace, ChunkWriter& chunk);
+  void fetch_parts(std::size_t bytes,
+                   ValueHold& parts) const;  // see CollectionSender::fetch_rest()
   // Starts a refresh (see the class comment) if one is due. Must be called before each chunk, as
   // long as the current round has more keys to send.
   void maybe_refresh(std::size_t chunk_bytes);

@@ -37,7 +37,9 @@ struct Taking {
 
 template <class T>
 VersionPair main_sections(const T& before, const T& after) {
-  return {.sections = {VersionPair::Trees{{}, before.root(), after.root()}}};
+  VersionPair::Trees trees{{}, before.root(), after.root()};
+  if constexpr (requires { before.cells(); }) trees.digest_of = T::Cells::digest_of;
+  return {.sections = {trees}};
 }
 
 // Lists

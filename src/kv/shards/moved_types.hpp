@@ -28,6 +28,7 @@ struct VersionPair {
     ValueSection section;
     const collection::Node* before = nullptr;
     const collection::Node* after = nullptr;
+    collection::TreeDifference::DigestOf digest_of = nullptr;
   };
   // The collection's own elements come first. The order matters, because elements may refer to an
   // earlier section, as a pending entry refers to its consumer.

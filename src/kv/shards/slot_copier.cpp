@@ -37,15 +37,24 @@ bool SlotCopier::fetch_values(const Keyspace& keyspace, std::size_t bytes) {
     fetched_->add(first->cold());
     return false;
   }
-  if (keyspace.cold().keys == 0 || was_flushed_ || large_.is_sending()) return true;
+  if (keyspace.cold().keys == 0 || was_flushed_) return true;
   ValueHold& values = fetched_.emplace();
-  refetches_ = 0;
+  refetches_ = large_.is_sending() ? kRefetchesMax : 0;
+  if (large_.is_sending()) {
+    large_.fetch_parts(bytes, values);
+    return values.is_complete();
+  }
   std::uint64_t weight = 0;
   for (std::size_t at = 0; at < kKeysMax && weight < bytes; ++at) {
     if (at == due_.size() && !find_more_keys(keyspace)) break;
     const Entry* entry = keyspace.tables().find(due_[at]);
     if (entry == nullptr) continue;
     if (entry->is_cold()) values.add(entry->cold());
+    const collection::CellRange first_cells{0, cells_within(entry->cells(), bytes) + 1};
+    for_each_part(entry->cells(), first_cells, [&](const PartStub& part, collection::CellRange) {
+      values.add(part.record());
+      return true;
+    });
     weight += entry->value_weight();
   }
   return values.is_complete();

@@ -32,12 +32,12 @@ std::uint64_t Allowance::requests_that_fit() const {
 }
 
 void Allowance::add_written(const Keyspace& keyspace, const Entry& entry) {
-  const ValueSize size = entry.value_size();
-  if (!keyspace.tables().cold_rule().covers(entry, size)) return;
+  const std::uint64_t weight = keyspace.tables().cold_rule().warmed_weight(entry);
+  if (weight == 0) return;
   std::uint64_t& counted = weights_[checksum(entry.key(), keyspace.database())];
-  if (size.weight <= counted) return;
-  written_bytes_ += size.weight - std::exchange(counted, size.weight);
-  largest_bytes_ = std::max(largest_bytes_, size.weight);
+  if (weight <= counted) return;
+  written_bytes_ += weight - std::exchange(counted, weight);
+  largest_bytes_ = std::max(largest_bytes_, weight);
 }
 
 void Allowance::add_hidden(const Keyspace& keyspace, const Entry& entry) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "kv/core/call.hpp"
@@ -21,6 +22,8 @@ struct Message {
   std::uint64_t number = 0;
 };
 
+struct ColdValue;
+
 // Receives the results of applied batches, in the order of the commands.
 class ApplyEvents {
  public:
@@ -29,6 +32,9 @@ class ApplyEvents {
   virtual void batch_begins(NodeId /*source*/) {}
   // Asked before each request. If it is true, StateMachine::apply() pauses.
   virtual bool wants_pause_before(const Call& /*request*/) { return false; }
+  // A transaction or script is about to wait for these records. If the result is true, it is undone
+  // instead, and StateMachine::apply() pauses before it.
+  virtual bool postpones_for(std::span<const ColdValue> /*records*/) { return false; }
   // A request is about to be executed. Its result is reported next.
   virtual void executing() {}
   virtual void applied(NodeId source, Index epoch, std::uint64_t seq, Reply reply) = 0;

@@ -40,7 +40,8 @@ class ColdFile : public boost::intrusive_ref_counter<ColdFile> {
 
   std::uint64_t id() const { return id_; }
   LoadedValues& loaded_values() const { return *loaded_; }
-  // The bytes of the records that stubs point to. A record counts once for each of its stubs.
+  // The bytes of the records that stubs point to. A record counts once for each of its stubs, or
+  // with the share of a PartStub.
   std::uint64_t live_bytes() const { return live_bytes_; }
   // The Cooler moves the values of a file that is being emptied to other files.
   bool is_being_emptied() const { return is_being_emptied_; }
@@ -53,6 +54,7 @@ class ColdFile : public boost::intrusive_ref_counter<ColdFile> {
 
  private:
   friend class ColdPlace;
+  friend class PartStub;
 
   std::uint64_t id_;
   std::shared_ptr<LoadedValues> loaded_;

@@ -13,6 +13,7 @@
 #include "kv/core/value.hpp"
 #include "kv/store/cold_value.hpp"
 #include "kv/store/content.hpp"
+#include "kv/store/part_stub.hpp"
 
 namespace holdfast::kv {
 
@@ -21,6 +22,7 @@ struct ValueSize {
   std::uint64_t bytes = 0;
   std::uint64_t weight = 0;
   std::uint64_t count = 0;
+  std::uint64_t in_parts = 0;  // the weight of Entry::parts(), which `bytes` includes
 };
 
 // A key with its value and metadata in one block of memory, which has only the parts that it needs:
@@ -38,7 +40,8 @@ struct ValueSize {
 // The elements of a collection are elsewhere, too.
 //
 // A cold entry has a ColdValue in place of the Content. content(), view() and value() then load the
-// value, and may throw UnreadableValue. Only these and is_readable() read the disk.
+// value, and may throw UnreadableValue. Only these and is_readable() read the disk. An entry that
+// is not cold may have a list or stream with parts on the disk, whose functions may throw as well.
 class [[gnu::packed]] Entry {
  public:
   // At ten million changes a second, a keyspace would need 228 years to get here.
@@ -85,11 +88,18 @@ class [[gnu::packed]] Entry {
   Value value() const {
     return is_short_ || is_cold_ ? Value(std::string(view())) : Value(long_string());
   }
-  // The length of a string, or the memory that a collection takes. That of a cold collection is an
-  // estimate.
+  // Returns the root of a list's or stream's cells. It is null for other types, and for cold
+  // values.
+  const collection::Node* cells() const {
+    return is_short_ || is_cold_ ? nullptr : cells_of(stored_content());
+  }
+  collection::PartTotals parts() const { return collection::parts_below(cells()); }
+  bool has_parts() const { return parts().weight > 0; }
+  // The length of a string, or the memory that a collection takes. Cold values and parts count as
+  // if they were in memory, by an estimate.
   std::size_t value_bytes() const {
     if (is_cold_) return std::max(cold().summary.weight, cold().place.length());
-    return type() == Type::kString ? view().size() : bytes_of(stored_content());
+    return type() == Type::kString ? view().size() : bytes_of(stored_content()) + parts().weight;
   }
   // The length of a string, or weight_of() a collection.
   std::uint64_t value_weight() const {
@@ -108,7 +118,9 @@ class [[gnu::packed]] Entry {
       return {length, length};
     }
     return with_collection(stored_content(), [](const auto& value) {
-      return ValueSize{value.bytes(), value.weight(), value.count()};
+      std::uint64_t in_parts = 0;
+      if constexpr (requires { value.cells(); }) in_parts = value.cells().parts().weight;
+      return ValueSize{value.bytes() + in_parts, value.weight(), value.count(), in_parts};
     });
   }
   // The length of record_of() the value, which is equal on all replicas.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/store/key_tables.hpp"
+#include "kv/store/tiering.hpp"
 
 namespace holdfast::kv {
 
@@ -55,8 +56,10 @@ class KeyJournal {
     std::vector<Patch> patches;
   };
 
-  void open(const Counters& counters) {
+  // With `has_parts`, the cells of long values are assumed to be on the disk.
+  void open(const Counters& counters, bool has_parts = false) {
     saved_.counters = counters;
+    has_parts_ = has_parts;
     is_open_ = saves_keys_ = true;
     saved_bytes_ = replaced_bytes_ = last_leaf_bytes_ = cleared_bytes_ = 0;
   }
@@ -90,7 +93,7 @@ class KeyJournal {
   void before_change(const EntryHandle& entry, Inverse inverse);
   // Must be called after before_change() if the whole value is replaced.
   void before_replace(const Entry& entry) {
-    if (saves_keys_) replaced_bytes_ += weight_of(entry);
+    if (saves_keys_) replaced_bytes_ += weight_of(entry) - (has_parts_ ? long_weight_of(entry) : 0);
   }
   // before_change() assumes that a change copies one tree leaf. If the change copied more, this
   // adds the extra bytes.
@@ -154,6 +157,7 @@ class KeyJournal {
   bool is_open_ = false;
   bool saves_keys_ = false;
   bool had_garbage_ = false;
+  bool has_parts_ = false;
   Saved saved_;
   std::vector<InvertibleChange> inverses_;  // in the order of the changes
   std::size_t patch_bytes_ = 0;

@@ -68,7 +68,9 @@ std::uint64_t weight_of(const Entry& entry) {
 }
 
 std::size_t snapshot_bytes_of(const Entry& entry) {
-  return kPairBytes + entry.key().size() + (entry.is_cold() ? kStubBytes : entry.value_bytes());
+  const std::size_t value =
+      entry.is_cold() ? kStubBytes : entry.value_bytes() - entry.parts().weight;
+  return kPairBytes + entry.key().size() + value;
 }
 
 std::uint64_t disk_bytes_of(const Entry& entry) {
@@ -170,7 +172,8 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
   const ValueSize size = entry.value_size();
   const std::uint64_t key_bytes = kPairBytes + entry.key().size();
   const std::uint64_t memory = memory_of(entry, size.bytes);
-  totals_.bytes += factor * (key_bytes + (entry.is_cold() ? kStubBytes : size.bytes));
+  totals_.bytes +=
+      factor * (key_bytes + (entry.is_cold() ? kStubBytes : size.bytes - size.in_parts));
   totals_.weight += factor * (key_bytes + size.weight);
   totals_.overhead += factor * overhead_of(entry, has_expiring_field);
   totals_.memory += factor * memory;
@@ -180,9 +183,10 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
   totals_.disk_bytes += factor * disk_bytes;
   slot_totals_[slot].disk_bytes += factor * disk_bytes;
   totals_.expiring_fields += factor * expiring_fields(entry);
-  if (size.weight >= kColdBytesMin && ColdRule::fits_into_record(entry, size))
+  if (size.weight >= kColdBytesMin &&
+      (ColdRule::fits_into_record(entry, size) || may_have_parts(entry.type())))
     totals_.tierable_memory += factor * memory_beyond_stub(entry, memory);
-  if (entry.is_cold() || (cold_rule_.is_on && size.weight >= kColdBytesMin)) {
+  if (entry.is_cold() || size.in_parts > 0 || (cold_rule_.is_on && size.weight >= kColdBytesMin)) {
     count_cold(slot, entry, size, memory, factor);
   } else if (cold_rule_.is_on && factor == 1) {
     warm_slots_.set(slot);  // tests cool even tiny values
@@ -192,7 +196,9 @@ void KeyTables::count_sizes(std::uint16_t slot, const Entry& entry, bool has_exp
 void KeyTables::count_cold(std::uint16_t slot, const Entry& entry, const ValueSize& size,
                            std::uint64_t memory, std::uint64_t factor) {
   const bool is_allowed = cold_rule_.allows(entry, size);
-  const ColdTotals own = cold_totals_of(entry, is_allowed, size, memory);
+  const ColdTotals own = cold_totals_of(entry, cold_rule_, is_allowed, size, memory);
+  if (own.middle_weight > 0 && factor == 1 && !long_keys_.contains(entry.key()))
+    long_keys_.emplace(entry.key());
   totals_.cold.add(own, factor);
   if (factor == 1 && !entry.is_cold()) warm_slots_.set(slot);
   const bool is_indexable =
@@ -221,7 +227,7 @@ std::uint64_t KeyTables::tiered_memory_of_slot(std::uint16_t number) const {
 
 void KeyTables::set_cold_rule(ColdRule rule) {
   if (rule == cold_rule_) return;
-  if (rule.is_on && cold_rule_.is_on) {
+  if (rule.is_on && cold_rule_.is_on && rule.has_parts == cold_rule_.has_parts) {
     set_feed_streams(rule.feed_streams);
     return set_indexed_prefixes(std::move(rule));
   }
@@ -231,6 +237,7 @@ void KeyTables::set_cold_rule(ColdRule rule) {
   totals_.cold = {};
   totals_.indexed_memory = 0;
   slot_tiered_memory_ = {};
+  long_keys_ = {};
   for (std::uint16_t slot = 0; slot < slots_.size(); ++slot)
     slots_[slot].entries.for_each([&](const Entry& entry) { count_cold(slot, entry, 1); });
 }

@@ -104,6 +104,10 @@ class KeyTables {
   const std::bitset<kSlotCount>& arrived_slots() const { return arrived_slots_; }
   std::bitset<kSlotCount>& arrived_slots() { return arrived_slots_; }
 
+  // Includes the keys that have a ColdTotals::middle_weight. The Cooler removes the others.
+  const ColdRule::Names& long_keys() const { return long_keys_; }
+  ColdRule::Names& long_keys() { return long_keys_; }
+
   Location locate(std::string_view key);
   const EntryHandle& insert(const Location& location, EntryHandle entry);
   // Returns true if a part of the slot has shrunk or was deleted, so its iterators are invalid.
@@ -170,6 +174,7 @@ class KeyTables {
   PrefixTotals prefix_totals_;
   std::bitset<kSlotCount> warm_slots_;
   std::bitset<kSlotCount> arrived_slots_;
+  ColdRule::Names long_keys_;
   // The number of keys in each block of slots. slot_of() would be slow without it.
   std::array<std::uint32_t, kSlotCount / kBlockSlots> block_sizes_{};
 };

@@ -125,7 +125,8 @@ class Keyspace {
   // undo_step() takes back all changes since begin_step(), and reports nothing; see Journal.
   // REQUIRES: during a step, advance(), digest() and the functions for snapshots are not called.
   void begin_step() {
-    journal_.open({revision(), revisions().all_changed, expired_, expired_fields_});
+    journal_.open({revision(), revisions().all_changed, expired_, expired_fields_},
+                  tables().cold_rule().has_parts);
     revisions_.removed_keys().begin_step();
   }
   void commit_step();

@@ -25,12 +25,12 @@ class KeyRuns {
   void count_destroyed() { extra_bytes_ += 64; }
 
   void put(const Entry& entry) {
-    begin_pair(Type::kString);
+    begin_pair(Type::kString, 0);
     Writer out(chunk_);
     put_pair({entry.key(), entry.view(), entry.expires_ms(), entry.revision()}, out);
   }
   void put_stub(const Entry& entry) {
-    begin_pair(entry.type(), true);
+    begin_pair(entry.type(), kStubs);
     const ColdFileRef& file = entry.cold().place.file();
     files_.try_emplace(file->id(), file);
     stub_.clear();
@@ -41,13 +41,52 @@ class KeyRuns {
   }
   // Writes the next piece of a collection; see List::put_piece(). `piece` is its number.
   std::uint64_t put_piece(const Entry& entry, std::uint32_t piece, std::uint64_t next) {
-    begin_pair(entry.type());
+    if (!entry.has_parts()) {
+      return put_framed(entry, piece, kCollections, [&](std::size_t bytes) {
+        return kv::put_piece(entry.content(), next, bytes, chunk_);
+      });
+    }
+    return with_sequence(entry.content(), [&](const auto& value) {
+      std::uint64_t index = value.cell_of_piece(next);
+      const std::uint64_t end = first_cold_cell(value.root(), {index, value.count()});
+      if (end > index || end == value.count() || value.piece_at(index) != next) {
+        return put_framed(entry, piece, kCollections, [&](std::size_t bytes) {
+          return value.put_piece(next, bytes, end, chunk_);
+        });
+      }
+      const PartStub& part = as_part(node_with(*value.root(), index));
+      files_.try_emplace(part.file().id(), part.record().place.file());
+      return put_framed(entry, piece, kPartStubs, [&](std::size_t /*bytes*/) {
+        Writer out(chunk_);
+        put_part_stub(part, out);
+        return value.piece_at(end + part.cells.count);
+      });
+    });
+  }
+  // A piece ends at each stub, so a value with parts may have many in one chunk.
+  std::uint64_t put_pieces(const Entry& entry, std::uint32_t& piece, std::uint64_t next) {
+    do {
+      next = put_piece(entry, piece++, next);
+    } while (next != 0 && entry.has_parts() && has_room());
+    return next;
+  }
+
+  void end_run() {
+    if (pairs_ == 0) return;
+    Writer(chunk_).patch(run_, std::exchange(pairs_, 0) | mark_);
+  }
+
+ private:
+  // Writes a pair whose value is appended by put_value(bytes), which returns the next position.
+  template <class PutValue>
+  std::uint64_t put_framed(const Entry& entry, std::uint32_t piece, std::uint32_t mark,
+                           const PutValue& put_value) {
+    begin_pair(entry.type(), mark);
     Writer out(chunk_);
     out.put_bytes(entry.key());
     out.put_bytes({});
     const std::size_t begin = chunk_.size();
-    const std::size_t written = begin - begin_;
-    next = kv::put_piece(entry.content(), next, bytes_ - std::min(bytes_, written), chunk_);
+    const std::uint64_t next = put_value(bytes_ - std::min(bytes_, begin - begin_));
     const std::size_t size = chunk_.size() - begin;
     out.patch(begin - sizeof(std::uint32_t), static_cast<std::uint32_t>(size));
     out.put(entry.expires_ms());
@@ -55,22 +94,17 @@ class KeyRuns {
     out.put(next == 0 ? piece : piece | kContinued);
     return next;
   }
-  void end_run() {
-    if (pairs_ == 0) return;
-    Writer(chunk_).patch(run_, std::exchange(pairs_, 0) | mark_of_run(type_, is_cold_));
-  }
 
- private:
-  // Makes sure that the current run has this type, and counts a pair.
-  void begin_pair(Type type, bool is_cold = false) {
-    if (type != type_ || is_cold != is_cold_) end_run();
+  // Makes sure that the current run has this type and mark, and counts a pair.
+  void begin_pair(Type type, std::uint32_t mark) {
+    if (type != type_ || mark != mark_) end_run();
     type_ = type;
-    is_cold_ = is_cold;
+    mark_ = mark;
     if (pairs_++ > 0) return;
     Writer out(chunk_);
     run_ = out.size();
     out.put(pairs_);
-    if (mark_of_run(type, is_cold) != 0) out.put(static_cast<std::uint8_t>(type));
+    if (mark != 0) out.put(static_cast<std::uint8_t>(type));
   }
 
   std::string& chunk_;
@@ -81,7 +115,7 @@ class KeyRuns {
   std::size_t run_ = 0;          // offset at which the current run begins
   std::uint32_t pairs_ = 0;      // in the current run
   Type type_ = Type::kString;    // of the current run
-  bool is_cold_ = false;         // the current run has stubs
+  std::uint32_t mark_ = 0;       // of the current run; see mark_of_run()
   std::string stub_;             // reused, so that a stub does not allocate
 };
 
@@ -148,13 +182,14 @@ bool KeyspaceSnapshot::can_begin_entry(const KeyRuns& out) const {
 void KeyspaceSnapshot::put(const EntryHandle& entry, KeyRuns& out) {
   if (entry->is_cold()) return out.put_stub(*entry);
   if (entry->type() == Type::kString) return out.put(*entry);
-  const std::uint64_t next = out.put_piece(*entry, 0, 0);
-  if (next != 0) unfinished_ = Unfinished{entry.clone(), 1, next};
+  std::uint32_t piece = 0;
+  const std::uint64_t next = out.put_pieces(*entry, piece, 0);
+  if (next != 0) unfinished_ = Unfinished{entry.clone(), piece, next};
 }
 
 void KeyspaceSnapshot::continue_collection(KeyRuns& out, collection::Garbage& garbage) {
   auto& [entry, piece, next] = *unfinished_;
-  next = out.put_piece(*entry, piece++, next);
+  next = out.put_pieces(*entry, piece, next);
   out.end_run();
   if (next != 0) return;
   entry.discard_large(garbage);

@@ -33,10 +33,15 @@ class LoadLimit {
   // Counts the value of an entry of `keyspace`. The first value is always allowed, so that each key
   // can be read. Throws LoadLimitReached.
   static void count(const Keyspace& keyspace, const Entry& entry, bool may_change = false) {
-    if (current_ != nullptr && keyspace.tables().cold_rule().covers(entry))
-      current_->add(checksum(entry.key(), keyspace.database()), entry.value_weight(), may_change);
+    if (current_ == nullptr) return;
+    if (const std::uint64_t weight = keyspace.tables().cold_rule().warmed_weight(entry))
+      current_->add(checksum(entry.key(), keyspace.database()), weight, may_change);
   }
-  // The same for a key that a command reads although its arguments don't name it.
+  // Throws LoadLimitReached if a value of this weight must not come into memory.
+  static void check(std::uint64_t weight) {
+    if (current_ != nullptr && weight > current_->bytes_max_) throw LoadLimitReached();
+  }
+  // The same as count() for a key that a command reads although its arguments don't name it.
   static void count(const Keyspace& keyspace, std::string_view key) {
     const Entry* entry = current_ == nullptr ? nullptr : keyspace.tables().find(key);
     if (entry != nullptr) count(keyspace, *entry);

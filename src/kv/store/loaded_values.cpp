@@ -1,4 +1,5 @@
 #include "kv/store/loaded_values.hpp"
+#include "base/check.hpp"
 
 #include <algorithm>
 
@@ -36,30 +37,96 @@ std::pair<LoadedValues::CopyRef, bool> LoadedValues::find_or_add(const ColdValue
 
 // If another thread is reading the value, it is read again here, because that thread may still have
 // other reads before it. A failure is reported only once, so the next load tries the disk again.
-LoadedValues::CopyRef LoadedValues::find_or_read(const Entry& entry) {
-  const ColdValue& value = entry.cold();
+LoadedValues::CopyRef LoadedValues::find_or_read(const ColdValue& value) {
   if (is_disk_forbidden_ && !has_copy(value.place)) throw UnreadableValue();
   const CopyRef copy = find_or_add(value).first;
+  if (copy->state != State::kReading) return copy;
+  ColdRead read{value};
+  if (disk_wait_) {
+    read.took = disk_wait_([&read] { read.execute(); });
+  } else {
+    read.execute();
+  }
+  count_read(read);
+  ++counts_.blocking_reads;
+  counts_.blocking_bytes += value.summary.weight;
+  fill(copy, std::move(read));
+  if (copy->state == State::kLoaded) requeue(copy);
+  return copy;
+}
+
+LoadedValues::CopyRef LoadedValues::find_or_read(const Entry& entry) {
+  const CopyRef copy = find_or_read(entry.cold());
   if (copy->state == State::kLoaded) return copy;
-  if (copy->state == State::kReading) {
-    ColdRead read{value};
-    if (disk_wait_) {
-      read.took = disk_wait_([&read] { read.execute(); });
-    } else {
-      read.execute();
-    }
-    count_read(read);
-    ++counts_.blocking_reads;
-    counts_.blocking_bytes += value.summary.weight;
-    fill(copy, std::move(read));
-  }
-  if (copy->state == State::kLoaded) {
-    requeue(copy);
-    return copy;
-  }
-  note_damage({std::string(entry.key()), value.summary, copy->content.error()});
+  note_damage({std::string(entry.key()), entry.cold().summary, copy->content.error()});
   drop(copy);
   throw UnreadableValue();
+}
+
+const Content& LoadedValues::load(const PartStub& part) {
+  const std::size_t copies_before = by_record_.size();
+  const CopyRef copy = find_or_read(part.record());
+  if (copy->state != State::kLoaded) {
+    if (parts_.users.empty()) parts_.users.emplace_back();
+    for (const std::string& key : parts_.users)
+      note_damage({key, part.summary(), copy->content.error(), collection::share(part)});
+    drop(copy);
+    throw UnreadableValue();
+  }
+  if (by_record_.size() > copies_before) note_passed(copy);
+  const std::uint32_t last_use = std::exchange(copy->used_in_turn, turn_);
+  if (last_use != turn_) requeue(copy);
+  if (last_use != 0) return *copy->content;
+  parts_.bytes_in_turn += copy->bytes;
+  // The reader has left the part before this one, so that should go before any other copy.
+  const auto before = by_record_.find(copy->follows);
+  if (copy->is_ahead && before != by_record_.end() && before->second->queue == &recent_)
+    recent_.copies.splice(recent_.copies.end(), recent_.copies, before->second);
+  return *copy->content;
+}
+
+// A scan drops the parts that it has read itself. No other copy may go before the next trim().
+void LoadedValues::note_passed(CopyRef copy) {
+  constexpr std::size_t kKeptPartsMin = 2;
+  constexpr std::uint64_t kKeptBytesMin = 1 << 20;
+  parts_.passed.emplace_back(copy->record, copy->bytes);
+  parts_.passed_bytes += copy->bytes;
+  while (parts_.passed.size() > kKeptPartsMin &&
+         parts_.passed_bytes > std::max(limits_.recent_bytes / 2, kKeptBytesMin)) {
+    const auto [record, bytes] = parts_.passed.front();
+    parts_.passed.pop_front();
+    parts_.passed_bytes -= bytes;
+    const auto found = by_record_.find(record);
+    if (found != by_record_.end() && found->second->queue == &recent_) drop(found->second);
+  }
+}
+
+void LoadedValues::note_user(std::string_view key) {
+  if (parts_.users.empty() || parts_.users.back() != key) parts_.users.emplace_back(key);
+}
+
+void LoadedValues::read_ahead(const PartStub& part, const PartStub* before, bool is_urgent) {
+  if (reading_bytes_ > 4 * limits_.ahead_bytes || part.file().is_suspect()) return;
+  const auto [copy, is_new] = find_or_add(part.record());
+  if (is_new) request(copy, part.record(), is_urgent);
+  copy->is_ahead = true;
+  if (before != nullptr) copy->follows = id_of(before->record().place);
+}
+
+bool LoadedValues::is_followed(const ColdPlace& place) const {
+  const auto found = by_record_.find(id_of(place));
+  return found != by_record_.end() && (found->second->used_in_turn != 0 || found->second->is_ahead);
+}
+
+std::uint64_t LoadedValues::window_for(std::uint64_t weight) const {
+  return std::min(limits_.ahead_bytes,
+                  3 * limits_.part_weight + 2 * (weight + parts_.bytes_in_turn));
+}
+
+void LoadedValues::request(CopyRef copy, const ColdValue& value, bool is_urgent) {
+  copy->is_urgent = is_urgent;
+  wanted_.push_back({value, is_urgent});
+  reading_bytes_ += ValueHold::bytes_of(value);
 }
 
 // A third use promotes a copy, and so does a second one if the copy was dropped in between. Many
@@ -145,6 +212,11 @@ void LoadedValues::forget(const ColdPlace& place) {
   if (found != by_record_.end()) drop(found->second);
 }
 
+void LoadedValues::forget_unheld(const ColdPlace& place) {
+  const auto found = by_record_.find(id_of(place));
+  if (found != by_record_.end() && found->second->queue != &pinned_) drop(found->second);
+}
+
 void LoadedValues::relocate(const ColdPlace& from, const ColdPlace& to) {
   const auto found = by_record_.find(id_of(from));
   if (found == by_record_.end() || found->second->state != State::kLoaded) return;
@@ -156,10 +228,13 @@ void LoadedValues::relocate(const ColdPlace& from, const ColdPlace& to) {
 void LoadedValues::begin_turn(const Limits& limits) {
   limits_ = limits;
   ++turn_;
+  parts_.bytes_in_turn = 0;
   trim();
 }
 
 void LoadedValues::trim() {
+  parts_.users.clear();
+  if (std::exchange(parts_.passed_bytes, 0) > 0) parts_.passed.clear();
   while (recent_.bytes > limits_.recent_bytes) drop(std::prev(recent_.copies.end()));
   while (frequent_.bytes > limits_.frequent_bytes) drop(std::prev(frequent_.copies.end()));
 }
@@ -169,6 +244,16 @@ void LoadedValues::trim() {
 void LoadedValues::note_damage(DamagedValue value) {
   constexpr std::size_t kNotedMax = 1 << 16;
   if (damage_.size() < kNotedMax) damage_.push_back(std::move(value));
+}
+
+LoadedValues& loaded_values_of_parts(const Entry& entry) {
+  LoadedValues* loaded = nullptr;
+  for_each_part(entry.cells(), kAllCells, [&](const PartStub& part, collection::CellRange) {
+    loaded = &part.file().loaded_values();
+    return false;
+  });
+  CHECK(loaded != nullptr);
+  return *loaded;
 }
 
 std::uint64_t ValueHold::bytes_of(const ColdValue& value) {
@@ -182,11 +267,7 @@ void ValueHold::add(const ColdValue& value, bool is_urgent) {
   const auto [copy, is_new] = loaded_->find_or_add(value);
   const bool overtakes =
       is_urgent && !copy->is_urgent && copy->state == LoadedValues::State::kReading;
-  if (is_new || overtakes) {
-    copy->is_urgent = is_urgent;
-    loaded_->wanted_.push_back({value, is_urgent});
-    loaded_->reading_bytes_ += bytes_of(value);
-  }
+  if (is_new || overtakes) loaded_->request(copy, value, is_urgent);
   copies_.push_back(copy);
   if (copy->holds++ == 0) loaded_->requeue(copy);
   bytes_ += bytes_of(value);

@@ -5,6 +5,7 @@
 #include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
+#include <deque>
 #include <expected>
 #include <functional>
 #include <list>
@@ -17,11 +18,13 @@
 
 namespace holdfast::kv {
 
-// A cold value that this node could not read.
+// A cold value, or a part of a value, that this node could not read.
 struct DamagedValue {
   std::string key;
   ValueSummary summary;
   std::string reason;
+  NodeRef part = {};        // the stub of the part; `summary` then describes only its cells
+  std::uint64_t index = 0;  // of the stub's first cell when it was last seen, if that is known
 };
 
 // The read of one cold value from the disk.
@@ -39,13 +42,16 @@ struct ColdRead {
 // needs no write. Only the thread that executes commands may use this object.
 //
 // A new copy is *recent*. It becomes *frequent* when it is used again, and each kind has its own
-// LRU list and limit. So a pass over all keys replaces only recent copies.
+// LRU list and limit. So a pass over all keys replaces only recent copies. The uses of a part never
+// make it frequent, because a queue uses each part many times and then never again.
 class LoadedValues {
  public:
   struct Limits {
     std::uint64_t recent_bytes = 0;
     std::uint64_t frequent_bytes = 0;
     std::uint64_t used_twice_bytes = 0;  // see use()
+    std::uint64_t ahead_bytes = 0;       // see window_for()
+    std::uint64_t part_weight = collection::kPartWeight;
   };
   // These are sums since this object was made.
   struct Counts {
@@ -73,9 +79,25 @@ class LoadedValues {
   const Content& load(const Entry& entry) { return *find_or_read(entry)->content; }
   // Loads the value for a command. Only these uses decide which copies are kept.
   void use(const Entry& entry);
+  // Returns the record of a part. One command may pass any number of parts, so the result may be
+  // dropped when further ones are loaded. Throws UnreadableValue.
+  const Content& load(const PartStub& part);
+  // Until trim(), a part that can't be read may belong to this key.
+  void note_user(std::string_view key);
+  std::uint64_t part_weight() const { return limits_.part_weight; }
+
+  // Starts a background read of a part that a reader will need after `before`, which may be null.
+  void read_ahead(const PartStub& part, const PartStub* before, bool is_urgent);
+  // Whether the record has a copy that was used, or read ahead.
+  bool is_followed(const ColdPlace& place) const;
+  // Returns how far to read ahead of a command that needs cells of this weight. The window grows
+  // with the parts that this turn has used.
+  std::uint64_t window_for(std::uint64_t weight) const;
+
   // Whether load() would return or throw without waiting for the disk.
   bool has_copy(const ColdPlace& place) const;
   void forget(const ColdPlace& place);
+  void forget_unheld(const ColdPlace& place);
   // The record was copied to another place. Its loaded copy follows it.
   void relocate(const ColdPlace& from, const ColdPlace& to);
 
@@ -118,6 +140,8 @@ class LoadedValues {
     bool is_frequent = false;
     bool is_urgent = false;  // see ColdRead
     State state = State::kReading;
+    bool is_ahead = false;
+    RecordId follows = {};  // the part that its reader uses before it; see read_ahead()
   };
   using CopyRef = std::list<Copy>::iterator;
   struct Queue {
@@ -128,7 +152,11 @@ class LoadedValues {
   static RecordId id_of(const ColdPlace& place) { return {place.file()->id(), place.offset()}; }
   // Returns the value's copy, and whether it is new. A new copy has the state kReading.
   std::pair<CopyRef, bool> find_or_add(const ColdValue& value);
+  // The copy has failed if the record can't be read.
+  CopyRef find_or_read(const ColdValue& value);
   CopyRef find_or_read(const Entry& entry);
+  void request(CopyRef copy, const ColdValue& value, bool is_urgent);
+  void note_passed(CopyRef copy);
   void fill(CopyRef copy, ColdRead read);
   void count_read(const ColdRead& read);
   std::uint16_t generation() const;
@@ -149,7 +177,18 @@ class LoadedValues {
   std::uint64_t reading_bytes_ = 0;
   DiskWait disk_wait_;
   std::vector<DamagedValue> damage_;
+  // These are the facts about parts since the last trim(), or in this turn.
+  struct PartUse {
+    std::vector<std::string> users;
+    std::deque<std::pair<RecordId, std::uint64_t>> passed;  // by blocking reads, with their bytes
+    std::uint64_t passed_bytes = 0;
+    std::uint64_t bytes_in_turn = 0;
+  };
+  PartUse parts_;
 };
+
+// REQUIRES: the entry has parts.
+LoadedValues& loaded_values_of_parts(const Entry& entry);
 
 // Asks for background reads of cold values, and keeps their copies in memory for as long as it
 // exists. REQUIRES: their LoadedValues outlives it.

@@ -51,7 +51,13 @@ void warm_staged_key(Databases& databases, std::uint32_t database, std::string_v
 void warm_staged_streams(Databases& databases, std::string_view encoded_feeds) {
   Feeds feeds;
   if (!feeds.restore(encoded_feeds)) return;
-  for (const Feed& feed : feeds) warm_staged_key(databases, feed.database, feed.stream);
+  for (const Feed& feed : feeds) {
+    warm_staged_key(databases, feed.database, feed.stream);
+    const Entry* entry = std::as_const(databases)[feed.database].tables().find(feed.stream);
+    if (entry == nullptr || !entry->has_parts()) continue;
+    StoredKeys& stored = databases[feed.database].stored();
+    stored.warm_parts(**stored.tables().locate(feed.stream).entry);
+  }
 }
 
 // A large collection arrives in several pieces, one per call. It is a valid collection after each

@@ -43,7 +43,8 @@ std::uint64_t mark_of_slots(const Keyspace& keyspace, SlotSpan span);
 // values that it needs before its first change, because it can't be undone if one is unreadable.
 // Throws UnreadableValue.
 void warm_staged_key(Databases& databases, std::uint32_t database, std::string_view key);
-// Does the same for the streams of arriving feeds, because a feed's stream must never be cold.
+// Does the same for the streams of arriving feeds, and also warms their parts, because a feed's
+// stream must never be cold.
 void warm_staged_streams(Databases& databases, std::string_view encoded_feeds);
 
 // Stores an arriving key with its revision, or appends the next part of a large collection. Returns

@@ -296,6 +296,34 @@ StoredStub get_stub(Type type, Reader& in) {
   return stub;
 }
 
+NodeRef StoredPart::make_stub(ColdFileRef file) const {
+  return PartStub::make({{std::move(file), record.offset, record.length}, record.summary}, cells);
+}
+
+void put_part_stub(const PartStub& part, Writer& out) {
+  put_stub(part.record(), out);
+  const collection::Stub::Cells& cells = part.cells;
+  out.put(cells.digest);
+  for (const std::uint32_t number : {cells.skipped, cells.count, cells.weight, cells.text})
+    out.put(number);
+  if (part.record().summary.type != Type::kStream) return;
+  cells.first.encode(out);
+  cells.last.encode(out);
+}
+
+StoredPart get_part_stub(Type type, Reader& in) {
+  StoredPart part{get_stub(type, in), {in.u64(), in.u32(), in.u32(), in.u32(), in.u32()}};
+  collection::Stub::Cells& cells = part.cells;
+  if (type == Type::kStream) {
+    cells.first = collection::StreamId::decode(in);
+    cells.last = collection::StreamId::decode(in);
+  }
+  if (cells.count == 0 || cells.weight < cells.count || cells.first > cells.last ||
+      std::uint64_t{cells.skipped} + cells.count > part.record.summary.count)
+    in.fail();
+  return part;
+}
+
 std::string chunk_of_files(std::span<const ListedFile> files) {
   std::string chunk;
   Writer out(chunk);

@@ -13,6 +13,7 @@
 #include "kv/core/import_state.hpp"
 #include "kv/core/request_limits.hpp"
 #include "kv/store/keyspace.hpp"
+#include "kv/store/part_stub.hpp"
 #include "kv/store/session.hpp"
 
 namespace holdfast::kv {
@@ -113,6 +114,10 @@ using Sources = std::map<NodeId, SourceProgress>;
 //             A run of cold values has the second highest bit of the number set instead, and u8
 //             type after the number. Each value is a stub: u64 id of a cold file, u32 offset and
 //               u32 length of the record, u32 weight, u32 count, u64 digest (see ValueSummary)
+//             A run with both of these bits has pieces of lists or streams that are on the disk.
+//               Each piece is the stub of its record as above, and then u64 digest, u32 skipped,
+//               u32 count, u32 weight and u32 text (see collection::Stub), and for a stream its
+//               first and last id
 //   keys of another database than 0
 //             u32 database, then as above
 //   scripts   until the end of the chunk, for each script and then for each library:
@@ -193,6 +198,9 @@ constexpr std::uint32_t mark_of_run(Type type, bool is_cold) {
   if (is_cold) return kStubs;
   return type == Type::kString ? 0 : kCollections;
 }
+// In the number of pairs of a run: their values are pieces, each of which is the stub of a part.
+inline constexpr std::uint32_t kPartStubs = kCollections | kStubs;
+
 // In the number of a piece of a collection: another one follows.
 inline constexpr std::uint32_t kContinued = 1u << 31;
 
@@ -219,6 +227,17 @@ struct StoredStub {
 };
 void put_stub(const ColdValue& value, Writer& out);
 StoredStub get_stub(Type type, Reader& in);
+
+// A PartStub as a snapshot stores it.
+struct StoredPart {
+  // `file` must have the id record.file.
+  NodeRef make_stub(ColdFileRef file) const;
+
+  StoredStub record;
+  collection::Stub::Cells cells;
+};
+void put_part_stub(const PartStub& part, Writer& out);
+StoredPart get_part_stub(Type type, Reader& in);
 
 // A cold file that a snapshot needs.
 struct ListedFile {

@@ -12,9 +12,11 @@ void StoredKeys::relocate(const EntryHandle& entry, const Change& change) {
   const CacheIndex::Member* member = cached_.member_of(*entry);
   const std::uint64_t bytes_before = cached_bytes_of(*entry);
   tables_.forget(slot, *entry);
+  const absl::Cleanup track_again = [&] {
+    tables_.remember(slot, *entry);
+    if (member != nullptr) cached_.relocated(*member, *entry, bytes_before);
+  };
   change();
-  tables_.remember(slot, *entry);
-  if (member != nullptr) cached_.relocated(*member, *entry, bytes_before);
 }
 
 void StoredKeys::cool(const EntryHandle& entry, const ColdValue& value) {
@@ -27,6 +29,32 @@ void StoredKeys::warm(const EntryHandle& entry, Content value) {
   const ColdPlace& place = entry->cold().place;
   place.file()->loaded_values().forget(place);
   relocate(entry, [&] { entry.warm(std::move(value)); });
+}
+
+bool StoredKeys::becomes_part(const Entry& entry) const {
+  const std::uint64_t part_weight = entry.cold().place.file()->loaded_values().part_weight();
+  return tables_.cold_rule().allows_parts(entry) && entry.count() > 0 &&
+         entry.value_weight() >= part_weight / kSmallPartDivisor;
+}
+
+// The copy of the record stays in the LoadedValues if it becomes that of a part.
+void StoredKeys::warm_cold(const EntryHandle& entry) {
+  if (!becomes_part(*entry)) return warm(entry, loaded_copy(*entry));
+  const Content* copy = entry->type() == Type::kList ? nullptr : &entry->content();
+  Content value = as_one_part(entry->cold(), copy);
+  relocate(entry, [&] { entry.warm(std::move(value)); });
+}
+
+void StoredKeys::move_cells(const EntryHandle& entry, absl::FunctionRef<void(Content&)> change) {
+  relocate(entry, [&] { change(entry.edit()); });
+}
+
+void StoredKeys::warm_parts(const EntryHandle& entry, collection::CellRange cells) {
+  if (!entry->has_parts()) return;
+  loaded_values_of_parts(*entry).note_user(entry->key());
+  move_cells(entry, [&](Content& content) {
+    with_sequence(content, [&](auto& value) { value.cells().warm(cells); });
+  });
 }
 
 const EntryHandle& StoredKeys::attach(const Location& location, EntryHandle entry) {

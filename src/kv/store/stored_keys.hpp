@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/cleanup/cleanup.h>
+#include <absl/functional/function_ref.h>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -49,18 +51,21 @@ class StoredKeys {
   const EntryHandle& attach(const Location& location, EntryHandle entry);
   void detach(const Location& location, collection::Garbage& garbage);
   // Calls change() to modify the entry in place, and updates the structures that track the entry.
-  // change() must return whether it has changed anything, and modify() returns the same.
+  // change() must return whether it has changed anything, and modify() returns the same. If it
+  // throws, the request must be undone.
   template <class Change>
   bool modify(std::uint16_t slot, const EntryHandle& entry, const Change& change) {
     if (snapshot_ != nullptr) snapshot_->before_change(entry);
     const bool was_searchable = is_searchable(*entry);
     const Usage usage = cached_.remove(*entry);
     tables_.forget(slot, *entry);
+    const absl::Cleanup track_again = [&] {
+      entry->set_used(true);
+      ++changes_;
+      tables_.remember(slot, *entry);
+      cached_.add(*entry, usage);
+    };
     const bool has_changed = change();
-    entry->set_used(true);
-    ++changes_;
-    tables_.remember(slot, *entry);
-    cached_.add(*entry, usage);
     if (has_changed) {
       tables_.mark_changed(slot);
       if (was_searchable || is_searchable(*entry)) dirty_.note(entry->key());
@@ -69,12 +74,19 @@ class StoredKeys {
   }
   // Counts the calls of attach(), detach(), modify() and exchange_tables().
   std::uint64_t changes() const { return changes_; }
-  // These two change where a value is, which no command can see. warm() does nothing unless the
-  // value is cold. It throws UnreadableValue if the value can't be read.
+  // These functions change where a value is, which no command can see. warm() does nothing unless
+  // the value is cold. It throws UnreadableValue if the value can't be read.
   void cool(const EntryHandle& entry, const ColdValue& value);
   void warm(const EntryHandle& entry) {
-    if (entry->is_cold()) warm(entry, loaded_copy(*entry));
+    if (entry->is_cold()) warm_cold(entry);
   }
+  // Whether warm() would leave the cells on the disk, as one part. It then reads no list.
+  // REQUIRES: the entry is cold.
+  bool becomes_part(const Entry& entry) const;
+  // Calls change(), which may exchange the leaves and stubs of a list or stream.
+  void move_cells(const EntryHandle& entry, absl::FunctionRef<void(Content&)> change);
+  // Brings the parts with these cells into memory. Throws UnreadableValue.
+  void warm_parts(const EntryHandle& entry, collection::CellRange cells = kAllCells);
   // REQUIRES: the entry is cold, and has this value.
   void warm(const EntryHandle& entry, Content value);
   // Replaces all keys and returns the old tables. A snapshot in progress may still need the old
@@ -122,6 +134,7 @@ class StoredKeys {
     return dirty_.is_following() && may_be_indexed(entry.type());
   }
   void empty_cache_index();
+  void warm_cold(const EntryHandle& entry);
   // Calls change(), which may move the entry or its value, but must not change what it holds.
   template <class Change>
   void relocate(const EntryHandle& entry, const Change& change);

@@ -10,7 +10,7 @@ namespace holdfast::kv {
 // Whether a deletion has left a gap somewhere after the stream's oldest remaining entry.
 inline bool has_gap(const collection::Stream& stream) {
   return stream.count() > 0 && stream.max_deleted_id != collection::StreamId() &&
-         stream.max_deleted_id >= stream.at(0).id;
+         stream.max_deleted_id >= stream.id_at(0);
 }
 
 // Returns how many entries were ever added to the stream up to this id. Returns nullopt in the
@@ -25,7 +25,7 @@ inline std::optional<std::uint64_t> added_up_to(const collection::Stream& stream
       id < stream.max_deleted_id) {
     return std::nullopt;
   }
-  const collection::StreamId first = stream.at(0).id;
+  const collection::StreamId first = stream.id_at(0);
   if (has_gap(stream) || id > first) return std::nullopt;
   return stream.entries_added - stream.count() + (id == first ? 1 : 0);
 }

@@ -40,22 +40,42 @@ void ColdRepair::step(Instant now) {
   if (begins_round) {
     ask_at_ = now + config_.resend_interval;
     asked_.clear();
-    std::erase_if(damaged_, [&](const auto& value) {
-      return !machine_.cooler().is_in_doubt(value.first, value.second);
-    });
+    forget_repaired();
   }
   if (room_ == Room::kAmple || (begins_round && (room_ == Room::kShort || halt_))) ask_for_more();
+}
+
+// The parts of one value have moved by the same distance, so each search begins where the last one
+// suggests.
+void ColdRepair::forget_repaired() {
+  std::uint64_t shift = 0;
+  for (auto at = damaged_.begin(); at != damaged_.end();) {
+    kv::DamagedValue& value = at->second;
+    const std::uint64_t index = value.index;
+    value.index = index + shift > UINT64_MAX / 2 ? 0 : index + shift;
+    const bool is_damaged = machine_.repairs().describe(value).has_value();
+    shift = value.index - index;
+    at = is_damaged ? std::next(at) : damaged_.erase(at);
+  }
+}
+
+bool ColdRepair::may_halt_at(const kv::Call& write) const {
+  return !damaged_.empty() && machine_.may_load_any_part(write, [&](std::string_view key) {
+    const auto part = damaged_.lower_bound({std::string(key), 0});
+    return part != damaged_.end() && part->first.first == key;
+  });
 }
 
 void ColdRepair::take_damage(Instant now) {
   for (kv::DamagedValue& value : loaded_->take_damage()) {
     if (damaged_.size() >= kDamagedKeysMax && !halt_) break;
-    if (!machine_.cooler().is_in_doubt(value.key, value.summary)) {
+    if (!machine_.repairs().describe(value)) {
       log_passing_failure(now, value);
       continue;
     }
     if (damaged_.empty()) ask_at_ = now;
-    if (!damaged_.insert_or_assign(value.key, value.summary).second || now < log_at_) continue;
+    const DamageId id{value.key, value.part ? std::optional(value.summary.digest) : std::nullopt};
+    if (!damaged_.insert_or_assign(id, value).second || now < log_at_) continue;
     log_at_ = now + kDamageLogPause;
     output_.errors.push_back(fmt::format(
         "the value of the key '{}' can't be read ({}). Requests that need it get TRYAGAIN until "
@@ -80,17 +100,24 @@ void ColdRepair::ask_for_more() {
   auto next = damaged_.upper_bound(last_asked_);
   for (; asked_.size() < std::min(damaged_.size(), kValuesAskedAtOnce); ++next) {
     if (next == damaged_.end()) next = damaged_.begin();
-    const auto& [key, summary] = *next;
-    if (asked_.contains(key)) continue;
-    bytes += summary.weight;
+    auto& [id, value] = *next;
+    if (asked_.contains(id)) continue;
+    bytes += value.summary.weight;
     if (bytes > window_bytes_ && !asked_.empty()) return;
-    asked_[key] = summary.weight;
-    last_asked_ = key;
-    const wire::ValueRequest request{Payload(key), summary.digest, summary.weight, summary.count,
-                                     std::to_underlying(kv::Type{summary.type})};
-    for (const raft::Member& member : core_.membership().members) {
-      if (member.id != core_.id()) output_.messages.push_back({member.id, request});
-    }
+    asked_[id] = value.summary.weight;
+    last_asked_ = id;
+    if (const auto wanted = machine_.repairs().describe(value)) ask_for(*wanted);
+  }
+}
+
+void ColdRepair::ask_for(const kv::WantedRecord& wanted) {
+  const auto& [key, summary, part] = wanted;
+  const wire::ValueRequest request{Payload(key), summary.digest, summary.weight, summary.count,
+                                   std::to_underlying(kv::Type{summary.type})};
+  const wire::PeerMessage message =
+      part ? wire::PeerMessage(wire::PartRequest{request, part->before, part->after}) : request;
+  for (const raft::Member& member : core_.membership().members) {
+    if (member.id != core_.id()) output_.messages.push_back({member.id, message});
   }
 }
 
@@ -116,15 +143,17 @@ void ColdRepair::escalate_halt(Instant now) {
   if (best) core_.transfer(now, best);
 }
 
-void ColdRepair::receive(NodeId from, const wire::ValueRequest& request) {
-  if (core_.membership().contains(from)) donor_.receive(from, request);
+void ColdRepair::receive(NodeId from, const wire::ValueRequest& request,
+                         std::optional<kv::WantedRecord::Distances> part) {
+  if (core_.membership().contains(from)) donor_.receive(from, request, part);
 }
 
 // The copy need not be trusted, because it must match the digest in this node's stub.
-void ColdRepair::receive(Instant now, const wire::ValueCopy& copy) {
-  const auto value = damaged_.find(copy.key.view());
+void ColdRepair::receive(Instant now, const wire::ValueCopy& copy,
+                         std::optional<std::uint64_t> digest) {
+  const auto value = damaged_.find({std::string(copy.key.view()), digest});
   if (value == damaged_.end()) return;
-  if (!machine_.cooler().repair(value->first, value->second, copy.record.view())) return;
+  if (!machine_.repairs().repair(value->second, copy.record.view())) return;
   asked_.erase(value->first);
   damaged_.erase(value);
   ++repaired_;

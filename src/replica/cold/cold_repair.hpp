@@ -12,7 +12,8 @@
 
 namespace holdfast::replica {
 
-// Gets the cold values that this node can't read from its peers, and answers their requests.
+// Gets the cold values and parts that this node can't read from its peers, and answers their
+// requests.
 //
 // A log entry that needs such a value halts this node: it still stores entries and votes, but
 // applies nothing. The peers may no longer have the value, because they have applied that entry
@@ -46,6 +47,8 @@ class ColdRepair {
     return damaged_.empty() && halted_peers_.empty() && !halt_ && donor_.is_idle();
   }
   bool has_damage() const { return !damaged_.empty(); }
+  // Whether the write may reach a damaged part although it does not name its cells.
+  bool may_halt_at(const kv::Call& write) const;
 
   // The values that are asked for at once may total `window_bytes`, or be a single one.
   void set_room(Room room, std::uint64_t window_bytes) {
@@ -54,8 +57,10 @@ class ColdRepair {
   }
   // To be called in each turn in which the node has its keys.
   void step(Instant now);
-  void receive(NodeId from, const wire::ValueRequest& request);
-  void receive(Instant now, const wire::ValueCopy& copy);
+  // The last argument of these two is set for a part.
+  void receive(NodeId from, const wire::ValueRequest& request,
+               std::optional<kv::WantedRecord::Distances> part = {});
+  void receive(Instant now, const wire::ValueCopy& copy, std::optional<std::uint64_t> digest = {});
   void receive(Instant now, NodeId from, const wire::Report& report);
   void add_to(wire::Report& report, Instant now, bool is_complete) const;
   // Returns the peers that need a snapshot, each with the entry that it must include.
@@ -71,7 +76,11 @@ class ColdRepair {
     bool is_logged = false;
   };
 
+  using DamageId = std::pair<std::string, std::optional<std::uint64_t>>;  // a part's digest
+
   void take_damage(Instant now);
+  void forget_repaired();
+  void ask_for(const kv::WantedRecord& wanted);
   void log_passing_failure(Instant now, const kv::DamagedValue& value);
   void ask_for_more();
   void escalate_halt(Instant now);
@@ -83,10 +92,10 @@ class ColdRepair {
   Output& output_;
   std::shared_ptr<kv::LoadedValues> loaded_;
   ValueDonor donor_;
-  std::map<std::string, kv::ValueSummary, std::less<>> damaged_;  // by key
-  std::string last_asked_;  // the requests cycle through the keys of damaged_
+  std::map<DamageId, kv::DamagedValue> damaged_;
+  DamageId last_asked_;  // the requests cycle through the keys of damaged_
   // The weights of the values that were asked for since the last round began, and have not arrived.
-  std::map<std::string, std::uint64_t, std::less<>> asked_;
+  std::map<DamageId, std::uint64_t> asked_;
   Room room_ = Room::kAmple;
   std::uint64_t window_bytes_ = 8 << 20;
   Instant ask_at_;   // when the next round begins

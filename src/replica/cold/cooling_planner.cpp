@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/integer.hpp"
 #include "kv/core/common_replies.hpp"
 
 namespace holdfast::replica {
@@ -76,13 +77,26 @@ std::uint64_t CoolingPlanner::ahead_bytes() const {
   return std::min(config_.tiering.ahead_bytes, std::max(limits_.maxmemory / 64, kAheadBytesMin));
 }
 
+// Tests cut tiny parts, whose size differs at each node.
+std::uint64_t CoolingPlanner::part_weight() const {
+  return is_eager() ? 32 + sparing_seed_ % 256 : collection::kPartWeight;
+}
+
 // A batch under way counts twice, because it frees both its records and their values.
+bool CoolingPlanner::wants_any_values() const {
+  return is_eager() ||
+         (limits_.maxmemory != 0 && heap_bytes_ > target_bytes() + 2 * cooling_.bytes_under_way);
+}
+
+// The middles of long values go before the memory is short, because each snapshot would write them.
 bool CoolingPlanner::wants_cooling() const {
-  const bool is_short =
-      limits_.maxmemory != 0 && heap_bytes_ > target_bytes() + 2 * cooling_.bytes_under_way;
   if (is_braked_) return false;
-  return !cooling_.batch.items.empty() ||
-         ((is_short || is_eager()) && machine_.cooler().has_candidates());
+  if (!cooling_.batch.items.empty()) return true;
+  if (wants_any_values())
+    return machine_.cooler().has_candidates() || machine_.cooler().has_middles();
+  return limits_.maxmemory != 0 &&
+         middle_weight_ > limits_.maxmemory / 8 + cooling_.bytes_under_way &&
+         machine_.cooler().has_middles();
 }
 
 bool CoolingPlanner::may_warm() const {
@@ -101,12 +115,14 @@ void CoolingPlanner::step(Instant now, const Situation& situation) {
   turn_memory_max_.reset();
   const kv::ColdTotals totals = machine_.cold_totals();
   has_cold_values_ = loaded_ != nullptr && totals.keys > 0;
+  middle_weight_ = totals.middle_weight;
   // A batch is tried again after one interval if memory is still short, and fails again then.
   if (cooling_.batches_under_way == 0 && !wants_cooling() &&
       now > failed_at_ + config_.tiering.tidy_interval)
     failure_.clear();
   if (!is_active()) return;
   if (!can_cool()) failure_matters_until_ = now + config_.request_timeout;
+  machine_.cooler().set_part_weight(part_weight());
   limit_loaded_values(totals.coolable_memory);
   counts_at_step_ = loaded_->counts();
   if (limits_.maxmemory != 0 && heap_bytes_ > limits_.maxmemory)
@@ -194,21 +210,23 @@ std::uint64_t CoolingPlanner::claimed_disk_bytes() const {
 // Each kind gets at least 1/32 of maxmemory.
 void CoolingPlanner::limit_loaded_values(std::uint64_t coolable) {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
-  if (is_eager()) return loaded_->begin_turn({});
+  if (is_eager())
+    return loaded_->begin_turn({.ahead_bytes = 2 * part_weight(), .part_weight = part_weight()});
   if (!has_cold_values_ && loaded_->bytes() == 0) return;
   if (limits_.maxmemory == 0)
-    return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0});
-  const auto less = [](std::uint64_t all, std::uint64_t part) { return all - std::min(all, part); };
+    return loaded_->begin_turn({kWithoutLimitBytes, kWithoutLimitBytes, 0, ahead_bytes()});
   const std::uint64_t least = limits_.maxmemory / 32;
   const std::uint64_t copies = loaded_->bytes();
-  const std::uint64_t room = less(target_bytes() + coolable + copies, heap_bytes_ + least);
-  const std::uint64_t unused = less(room, coolable);
+  const std::uint64_t room = minus_or_zero(target_bytes() + coolable + copies, heap_bytes_ + least);
+  const std::uint64_t unused = minus_or_zero(room, coolable);
   frequent_share_ += loaded_->counts().promoted_bytes - counts_at_step_.promoted_bytes;
   frequent_share_ = std::clamp(frequent_share_, room / 2, room - room / 8);
-  loaded_->begin_turn({.recent_bytes = std::max(least, less(unused, loaded_->frequent_bytes())),
-                       .frequent_bytes = std::max({frequent_share_, unused, least}),
-                       .used_twice_bytes = std::max(room / 4, unused)});
-  heap_bytes_ = less(heap_bytes_, copies - loaded_->bytes());
+  loaded_->begin_turn(
+      {.recent_bytes = std::max(least, minus_or_zero(unused, loaded_->frequent_bytes())),
+       .frequent_bytes = std::max({frequent_share_, unused, least}),
+       .used_twice_bytes = std::max(room / 4, unused),
+       .ahead_bytes = ahead_bytes()});
+  heap_bytes_ = minus_or_zero(heap_bytes_, copies - loaded_->bytes());
 }
 
 void CoolingPlanner::cool(Instant now) {
@@ -217,8 +235,8 @@ void CoolingPlanner::cool(Instant now) {
       .weight_min = 0, .spares_used = false, .sparing_seed = sparing_seed_};
   // Other values must go if the heap would be nearly full even without those that have arrived.
   const std::uint64_t nearly_full = limits_.maxmemory - limits_.maxmemory / 32;
-  const kv::CoolingChoice usual{.arrived_bytes_min =
-                                    heap_bytes_ - std::min(heap_bytes_, nearly_full)};
+  const kv::CoolingChoice usual{.arrived_bytes_min = minus_or_zero(heap_bytes_, nearly_full),
+                                .only_middles = !wants_any_values()};
   const bool has_ended =
       machine_.cooler().collect_unused(is_eager() ? eager : usual, batch_bytes(), cooling_.batch);
   cooling_.is_running = !has_ended;
@@ -279,6 +297,7 @@ void CoolingPlanner::on(Instant now, result::ColdValuesWritten& written) {
     }
     return machine_.cooler().finish(written.job.batch);
   }
+  machine_.cooler().abandon(written.job.batch);
   pass.next_step = now + config_.tiering.tidy_interval;
   if (written.job.empties_files) return;
   failed_at_ = now;

@@ -113,6 +113,8 @@ class CoolingPlanner {
   bool is_at_once() const { return config_.tiering.eagerness == TieringConfig::Eagerness::kAtOnce; }
   std::uint64_t target_bytes() const { return limits_.maxmemory - limits_.maxmemory / 8; }
   std::uint64_t batch_bytes() const;
+  std::uint64_t part_weight() const;
+  bool wants_any_values() const;
   bool wants_cooling() const;
   bool may_warm() const;
   static bool may_step(const Pass& pass);
@@ -133,6 +135,7 @@ class CoolingPlanner {
   kv::LoadedValues::Counts counts_at_step_;
   std::optional<std::uint64_t> turn_memory_max_;  // only while the heap is above maxmemory
   std::uint64_t frequent_share_ = 0;              // see limit_loaded_values()
+  std::uint64_t middle_weight_ = 0;               // see kv::ColdTotals
   std::uint64_t lookups_ = 0;
   Situation situation_;
   Pass cooling_;

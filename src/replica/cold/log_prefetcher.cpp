@@ -11,7 +11,7 @@ bool LogPrefetcher::must_wait(Instant now, const kv::Call& request) {
   const bool is_hot = !loader_.needs_cold_values(request);
   hot_requests_ = is_hot ? hot_requests_ + 1 : 0;
   if (!is_hot || due_.bytes() > 0) due_ = loader_.fetch(request);
-  if (due_.is_complete() || (wait_ends_ && now >= *wait_ends_)) {
+  if (has_values() || (wait_ends_ && now >= *wait_ends_)) {
     wait_ends_.reset();
   } else if (!wait_ends_) {
     wait_ends_ = now + config_.request_timeout;
@@ -19,9 +19,24 @@ bool LogPrefetcher::must_wait(Instant now, const kv::Call& request) {
   return wait_ends_.has_value();
 }
 
+// The request is postponed only a few times, because each attempt begins anew. After a wait that
+// has timed out, it blocks the thread.
+bool LogPrefetcher::postpone(Instant now, std::span<const kv::ColdValue> records,
+                             std::size_t events) {
+  constexpr int kTimesMax = 8;
+  if (!has_values() || (postponed_ && postponed_->times == kTimesMax)) return false;
+  if (!postponed_) postponed_.emplace(kv::ValueHold());
+  for (const kv::ColdValue& record : records) postponed_->records.add(record, true);
+  ++postponed_->times;
+  postponed_->events = std::max(postponed_->events, events);
+  wait_ends_ = now + config_.request_timeout;
+  return true;
+}
+
 void LogPrefetcher::end_turn(std::span<const raft::Committed> committed) {
   constexpr std::size_t kExaminedMax = 4096;  // requests and entries; about a millisecond
   constexpr std::uint64_t kHotRequestsMax = 1000;
+  if (!machine_.is_inside_entry()) postponed_.reset();
   if (!is_needed() && !wait_ends_ && due_.bytes() == 0 && ahead_.empty()) {
     examined_ = Index();
     return;

@@ -31,7 +31,15 @@ class LogPrefetcher {
   // Called before a request is executed. Returns true if its entry must pause until resume_at().
   bool must_wait(Instant now, const kv::Call& request);
   // When entries may be applied again, unless the values arrive earlier. The time may be past.
-  Instant resume_at() const { return wait_ends_ && !due_.is_complete() ? *wait_ends_ : Instant(); }
+  Instant resume_at() const { return wait_ends_ && !has_values() ? *wait_ends_ : Instant(); }
+
+  // The request that is being executed has found that it needs these records. Returns true if it
+  // must be undone, and wait for them. So far it has reported `events` to the node.
+  bool postpone(Instant now, std::span<const kv::ColdValue> records, std::size_t events);
+  // The events that earlier attempts at the current request have reported.
+  std::size_t reported_events() const { return postponed_ ? postponed_->events : 0; }
+  void request_done() { postponed_.reset(); }
+
   // Releases the values of executed requests, and fetches those of later ones. `committed` are the
   // entries that the core has handed out, and that are not applied yet.
   void end_turn(std::span<const raft::Committed> committed);
@@ -44,6 +52,15 @@ class LogPrefetcher {
     kv::ValueHold values;
   };
 
+  struct Postponed {
+    kv::ValueHold records;
+    int times = 0;
+    std::size_t events = 0;
+  };
+
+  bool has_values() const {
+    return due_.is_complete() && (!postponed_ || postponed_->records.is_complete());
+  }
   bool is_examined_entry_replaced() const;
   bool examine_next_entry(std::span<const raft::Committed> committed);
 
@@ -53,7 +70,8 @@ class LogPrefetcher {
   ValueLoader loader_;
   kv::ValueHold due_;                 // the values of the request that is executed next
   std::optional<Instant> wait_ends_;  // nullopt unless that request has paused its entry
-  std::uint64_t hot_requests_ = 0;    // executed since the last one that needed a cold value
+  std::optional<Postponed> postponed_;
+  std::uint64_t hot_requests_ = 0;  // executed since the last one that needed a cold value
   std::deque<Fetched> ahead_;
   Index examined_;  // the entry in which the look-ahead is, or which it has finished
   Term examined_term_;

@@ -14,7 +14,8 @@ constexpr std::uint64_t kDonatedBytesInTurnMax = 256 << 10;
 
 }  // namespace
 
-void ValueDonor::receive(NodeId from, const wire::ValueRequest& request) {
+void ValueDonor::receive(NodeId from, const wire::ValueRequest& request,
+                         std::optional<kv::WantedRecord::Distances> part) {
   if (request.type >= kv::kTypeCount) return;
   if (requests_.size() >= kDonorRequestsMax || key_bytes_ >= kDonorKeyBytesMax) return;
   const kv::ValueSummary summary{
@@ -22,11 +23,11 @@ void ValueDonor::receive(NodeId from, const wire::ValueRequest& request) {
       static_cast<std::uint32_t>(request.count) & kv::ValueSummary::kCountMax,
       static_cast<kv::Type>(request.type)};
   const bool is_repeated = std::ranges::any_of(requests_, [&](const Request& waiting) {
-    return waiting.summary == summary && waiting.from == from && waiting.key == request.key;
+    return waiting.wanted.summary == summary && waiting.from == from &&
+           waiting.wanted.key == request.key.view();
   });
   if (is_repeated) return;
-  // The key is copied, because it may share the memory of a much larger message.
-  requests_.push_back({from, Payload(std::string(request.key.view())), summary});
+  requests_.push_back({from, {std::string(request.key.view()), summary, part}});
   key_bytes_ += request.key.size();
   wants_turn_ = true;
 }
@@ -36,15 +37,15 @@ void ValueDonor::step() {
   std::uint64_t sent_bytes = 0;
   bool lacks_room = false;
   for (auto request = requests_.begin(); request != requests_.end();) {
-    if (request->read && !request->read->is_complete()) {
+    if (request->sources && !request->sources->is_complete()) {
       ++request;
       continue;
     }
-    const kv::ColdValue* stub = find_stub(*request);
-    if (stub != nullptr && !stub->place.file()->loaded_values().has_copy(stub->place)) {
-      request->read.reset();  // the value may have moved since an earlier read
+    // The value may have moved since an earlier read. The cells of a queue never stop moving.
+    if ((!request->sources || !request->wanted.part) && lacks_sources(*request)) {
+      request->sources.reset();
       if (held_bytes_ < kDonorHeldBytesMax) {
-        request->read.emplace(&held_bytes_).add(*stub);
+        fetch_sources(*request);
       } else {
         lacks_room = true;
       }
@@ -56,30 +57,42 @@ void ValueDonor::step() {
       return;
     }
     answer(*request);
-    sent_bytes += request->summary.weight;
-    key_bytes_ -= request->key.size();
+    sent_bytes += request->wanted.summary.weight;
+    key_bytes_ -= request->wanted.key.size();
     request = requests_.erase(request);
   }
   wants_turn_ = lacks_room && held_bytes_ < kDonorHeldBytesMax;
 }
 
-const kv::ColdValue* ValueDonor::find_stub(const Request& request) const {
-  for (const kv::DatabaseCounts& database : machine_.databases()) {
-    const kv::Entry* entry = machine_.keyspace(database.number).tables().find(request.key.view());
-    if (entry != nullptr && entry->is_cold() && entry->cold().summary == request.summary)
-      return &entry->cold();
-  }
-  return nullptr;
+bool ValueDonor::lacks_sources(const Request& request) const {
+  bool lacks = false;
+  machine_.repairs().for_each_source(request.wanted, [&](const kv::ColdValue& source) {
+    lacks |= !source.place.file()->loaded_values().has_copy(source.place);
+  });
+  return lacks;
+}
+
+void ValueDonor::fetch_sources(Request& request) {
+  kv::ValueHold& hold = request.sources.emplace(&held_bytes_);
+  machine_.repairs().for_each_source(request.wanted, [&](const kv::ColdValue& source) {
+    if (!source.place.file()->loaded_values().has_copy(source.place))
+      request.read.push_back(source.place);
+    hold.add(source);
+  });
 }
 
 void ValueDonor::answer(Request& request) {
   const kv::LoadedValues::WithoutDisk without_disk;
-  if (auto record = machine_.cooler().find_record(request.key.view(), request.summary)) {
+  const auto& [key, summary, part] = request.wanted;
+  if (auto record = machine_.repairs().find_record(request.wanted)) {
+    wire::ValueCopy copy{Payload(key), Payload(std::move(*record))};
     output_.messages.push_back(
-        {request.from, wire::ValueCopy{request.key, Payload(std::move(*record))}});
+        {request.from, part ? wire::PeerMessage(wire::PartCopy{std::move(copy), summary.digest})
+                            : std::move(copy)});
   }
-  const kv::ColdValue* stub = request.read ? find_stub(request) : nullptr;
-  if (stub != nullptr) stub->place.file()->loaded_values().forget(stub->place);
+  request.sources.reset();
+  for (const kv::ColdPlace& place : request.read)
+    place.file()->loaded_values().forget_unheld(place);
 }
 
 }  // namespace holdfast::replica

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <vector>
 
 #include "kv/machine/state_machine.hpp"
 #include "kv/store/loaded_values.hpp"
@@ -10,15 +11,16 @@
 
 namespace holdfast::replica {
 
-// Sends values to peers whose own copies are damaged. Cold values are read in the background, and
-// their copies are dropped afterwards, so that a repair neither blocks this node's clients nor
-// displaces their values. A request may be ignored, because the peer repeats it.
+// Sends values and parts to peers whose own copies are damaged. Cold values are read in the
+// background, and their copies are dropped afterwards, so that a repair neither blocks this node's
+// clients nor displaces their values. A request may be ignored, because the peer repeats it.
 class ValueDonor {
  public:
   // The references must outlive this object.
   ValueDonor(kv::StateMachine& machine, Output& output) : machine_(machine), output_(output) {}
 
-  void receive(NodeId from, const wire::ValueRequest& request);
+  void receive(NodeId from, const wire::ValueRequest& request,
+               std::optional<kv::WantedRecord::Distances> part);
   // Begins reads, and answers as many requests as fit into a turn. REQUIRES: the node has its keys.
   void step();
   bool is_idle() const { return requests_.empty(); }
@@ -28,13 +30,13 @@ class ValueDonor {
  private:
   struct Request {
     NodeId from;
-    Payload key;
-    kv::ValueSummary summary;
-    std::optional<kv::ValueHold> read = {};  // only if the value had no copy
+    kv::WantedRecord wanted;
+    std::optional<kv::ValueHold> sources = {};  // only if some of them had no copy
+    std::vector<kv::ColdPlace> read = {};       // those ones
   };
 
-  // Returns the stub of the requested value, or null if this node has none.
-  const kv::ColdValue* find_stub(const Request& request) const;
+  bool lacks_sources(const Request& request) const;
+  void fetch_sources(Request& request);
   void answer(Request& request);
 
   kv::StateMachine& machine_;

@@ -38,6 +38,9 @@ class OwnResults final : public kv::ApplyEvents {
   bool wants_pause_before(const kv::Call& request) override {
     return wants_pause() || (fetcher_ != nullptr && fetcher_->must_wait(now_, request));
   }
+  bool postpones_for(std::span<const kv::ColdValue> records) override {
+    return fetcher_ != nullptr && fetcher_->postpone(now_, records, events_);
+  }
   // Whether no further request may be executed in this turn.
   bool wants_pause() {
     if (cooling_.has_grown_enough()) return true;
@@ -49,6 +52,8 @@ class OwnResults final : public kv::ApplyEvents {
     return false;
   }
   void applied(NodeId source, Index epoch, std::uint64_t seq, kv::Reply reply) override {
+    events_ = 0;
+    if (fetcher_ != nullptr) fetcher_->request_done();
     if (source != self_) return keys_read_.clear();
     has_applied_own_ = true;
     if (std::exchange(has_failed_call_, false) && reply.is_error()) {
@@ -72,13 +77,13 @@ class OwnResults final : public kv::ApplyEvents {
   }
   // Only the node whose client has started the script logs its messages.
   void logged(const kv::Origin& origin, script::LogLevel level, std::string_view text) override {
-    if (origin.source != self_) return;
+    if (origin.source != self_ || is_repeated()) return;
     const bool is_warning = level == script::LogLevel::kWarning;
     (is_warning ? output_.warnings : output_.trace).push_back("script: " + std::string(text));
   }
   void called(const kv::Origin& origin, std::uint32_t database, std::string_view name,
               kv::Args args) override {
-    if (client_of(origin) == 0) return;
+    if (is_repeated() || client_of(origin) == 0) return;
     ++output_.script_call_counts[name];
     if (!interest.calls) return;
     constexpr std::size_t kBytesMax = 8 << 20;
@@ -90,7 +95,8 @@ class OwnResults final : public kv::ApplyEvents {
   void call_failed(const kv::Origin& origin, std::string_view name, const kv::Reply& error,
                    bool was_executed) override {
     constexpr std::size_t kCallsMax = 1000;
-    if (client_of(origin) == 0 || output_.failed_script_calls.size() == kCallsMax) return;
+    if (is_repeated() || client_of(origin) == 0 || output_.failed_script_calls.size() == kCallsMax)
+      return;
     output_.failed_script_calls.push_back({name, error, was_executed});
     has_failed_call_ = true;
   }
@@ -111,6 +117,8 @@ class OwnResults final : public kv::ApplyEvents {
   }
 
  private:
+  // Counts an event of a script, and returns whether it was reported before a postponement.
+  bool is_repeated() { return fetcher_ != nullptr && ++events_ <= fetcher_->reported_events(); }
   // Returns the client of this node that waits for the command's reply, or zero.
   std::uint64_t client_of(const kv::Origin& origin) const {
     return origin.source == self_ ? writes_.next_client(origin.epoch) : 0;
@@ -130,6 +138,7 @@ class OwnResults final : public kv::ApplyEvents {
   Output& output_;
   std::size_t examined_ = output_.notices.size();  // so many notices wake no reader
   bool has_failed_call_ = false;                   // in the current request
+  std::size_t events_ = 0;                         // of the current request
   bool has_applied_own_ = false;
   bool was_cut_short_ = false;  // a batch of this node
   kv::KeyNames keys_read_;      // see kv::ApplyEvents::keys_read

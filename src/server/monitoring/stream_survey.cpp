@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/integer.hpp"
 #include "kv/store/keyspace.hpp"
 #include "kv/store/loaded_values.hpp"
 
@@ -22,8 +23,11 @@ const collection::Stream* stream_in_memory(const kv::Entry* entry) {
 // Returns the figures of a group, without its name.
 KeyReport::Group figures_of(const collection::Stream& stream,
                             const collection::ConsumerGroup& group) {
+  // Within a part on the disk, the position follows from the group's own count if it has one.
+  const collection::CellRange bounds = stream.bounds_after(group.last_delivered);
+  const std::uint64_t removed = stream.entries_added - stream.count();
   const std::uint64_t delivered =
-      stream.count_below(group.last_delivered) + (stream.find_entry(group.last_delivered) ? 1 : 0);
+      std::clamp(minus_or_zero(group.entries_read.value_or(0), removed), bounds.begin, bounds.end);
   return {{}, stream.count() - delivered, group.pending(), group.consumers()};
 }
 

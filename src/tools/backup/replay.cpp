@@ -19,6 +19,7 @@
 #include "storage/snapshot/snapshot_store.hpp"
 #include "tools/backup/backup_file.hpp"
 #include "tools/backup/damaged_keys.hpp"
+#include "tools/backup/damaged_parts.hpp"
 #include "tools/common/terminal.hpp"
 
 namespace holdfast::tools {
@@ -170,16 +171,21 @@ void Replay::apply(const replica::EntryView& entry, std::atomic<std::uint64_t>* 
 
 // Executes the halted request as if the damaged keys did not exist. Then they get their unreadable
 // values back. So a key stays lost until the log overwrites or deletes it, and an APPEND or HSET
-// can't leave a part of its value.
+// can't leave a part of its value. A damaged part of a list or stream is removed for good.
 void Replay::apply_despite_damage(Index index, std::string_view payload) {
   std::vector<DamagedKey> absent;
   OneRequest request;
   while (state_.halt() != kv::Halt::kNone) {
     const kv::DamagedValue value = cold_->loaded_values().take_damage().at(0);
     if (!report_loss_ || state_.halt() == kv::Halt::kInsideRequest) throw halted_at(index, value);
-    std::vector<DamagedKey> taken = take_damaged_keys(state_, value);
-    if (taken.empty()) throw halted_at(index, value);
-    std::ranges::move(taken, std::back_inserter(absent));
+    if (value.part) {
+      if (!DamagedParts(state_, report_loss_).remove(value)) throw halted_at(index, value);
+      has_placeholders_ = true;
+    } else {
+      std::vector<DamagedKey> taken = take_damaged_keys(state_, value);
+      if (taken.empty()) throw halted_at(index, value);
+      std::ranges::move(taken, std::back_inserter(absent));
+    }
     cold_->loaded_values().take_damage();
     state_.apply(index, payload, request);
   }
@@ -214,6 +220,8 @@ Damage Replay::unreadable(const std::string& text) const {
 void Replay::save(storage::SnapshotDraft& draft, std::uint64_t number) {
   if (report_loss_) {
     for (const DamagedKey& key : take_damaged_keys(state_)) report_loss_("lost " + key.name());
+    DamagedParts(state_, report_loss_).remove_all();
+    if (has_placeholders_) DamagedParts::remove_placeholders(state_);
   }
   if (state_.cold_totals().saved_memory > kHotValueBytesMax) keep_out_of_memory(draft);
   storage::SnapshotEncoder encoder({number, end_});

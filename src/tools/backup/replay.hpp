@@ -55,6 +55,7 @@ class Replay {
   raft::SnapshotMeta end_;
   std::string origin_;
   std::function<void(const std::string&)> report_loss_;
+  bool has_placeholders_ = false;  // see DamagedParts
 };
 
 Replay load_backup(storage::File& file, const std::string& path, const Scratch& scratch = {});

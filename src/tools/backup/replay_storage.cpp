@@ -12,6 +12,7 @@ namespace holdfast::tools {
 namespace {
 
 constexpr std::uint64_t kScratchFileBytes = 256 << 20;
+constexpr std::uint64_t kLoadedBytesMax = 4 << 20;  // so that a part is not read again for each pop
 
 }  // namespace
 
@@ -87,7 +88,7 @@ std::expected<std::vector<kv::ColdPlace>, std::string> ReplayStorage::append(
 }
 
 void ReplayStorage::maybe_cool(kv::StateMachine& state) {
-  loaded_->trim();
+  loaded_->begin_turn({.recent_bytes = kLoadedBytesMax, .frequent_bytes = kLoadedBytesMax});
   const std::uint64_t coolable = state.cold_totals().coolable_memory;
   spared_bytes_ = std::min(spared_bytes_, coolable);
   if (scratch_.environment == nullptr || coolable - spared_bytes_ <= kHotValueBytesMax) return;

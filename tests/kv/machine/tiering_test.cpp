@@ -5,7 +5,8 @@
 #include <set>
 
 #include "kv/cold/cooler.hpp"
-#include "kv/machine/inline_chunk.hpp"
+#include "kv/cold/damage.hpp"
+#include "kv/cold/needed_values.hpp"
 #include "kv/random_changes.hpp"
 #include "kv/shards/slot_copier.hpp"
 #include "kv/snapshots.hpp"
@@ -59,19 +60,6 @@ TEST(Tiering, RequestIsTriedAgainAfterAHalt_TheAllowanceDoesNotCutItOff) {
       {{"SET", "a", "1"}, {"EVAL", "for i = 1, 6 do redis.call('APPEND', i, 'y') end", "0"}});
   EXPECT_EQ(halts, 1);
   EXPECT_EQ(machine.read({"STRLEN", "6"}), Reply::integer(50'001));
-}
-
-Words as_script(const std::vector<Words>& commands) {
-  Words words{"EVAL",
-              "local replies, at = {}, 1 while ARGV[at] do local last = at + ARGV[at] "
-              "table.insert(replies, redis.pcall(unpack(ARGV, at + 1, last))) at = last + 1 end "
-              "return replies",
-              "0"};
-  for (const Words& command : commands) {
-    words.push_back(std::to_string(command.size()));
-    words.insert(words.end(), command.begin(), command.end());
-  }
-  return words;
 }
 
 // Returns single commands, a transaction or a script.
@@ -140,15 +128,7 @@ TEST(Tiering, Snapshot_ReadsNoValueAndBecomesABackupWithAll) {
     EXPECT_EQ(machine.file().reads, reads);
     EXPECT_FALSE(state_from(chunks)) << "stubs without their files";
 
-    Chunks backup;
-    for (const std::string& chunk : chunks) {
-      const InlineChunk source = InlineChunk::of(chunk).value();
-      for (std::size_t part = 0; part < source.count(); ++part) {
-        backup.push_back(source.make(part, machine.storage).value());
-        EXPECT_EQ(backup.back().size(), source.bytes_of(part));
-      }
-    }
-    EXPECT_EQ(digest_of(backup), machine.state().digest());
+    EXPECT_EQ(digest_of(machine.backup_from(chunks)), machine.state().digest());
   }
   EXPECT_GT(machine.file().reads, 100U);
 }
@@ -162,14 +142,14 @@ TEST(Tiering, UnreadableValue_IsAnErrorUntilAPeersCopyArrives) {
   EXPECT_EQ(machine.read({"EXISTS", "key"}), n(1));
 
   const DamagedValue damaged = machine.file().loaded_values().take_damage().at(0);
-  Cooler& cooler = machine.state().cooler();
-  EXPECT_FALSE(cooler.repair("key", damaged.summary, "another value"));
-  const auto record = peer.state().cooler().find_record("key", damaged.summary);
-  EXPECT_TRUE(cooler.repair("key", damaged.summary, record.value()));
+  const WantedRecord wanted{"key", damaged.summary};
+  EXPECT_FALSE(machine.state().repairs().repair(damaged, "another value"));
+  const auto record = peer.state().repairs().find_record(wanted);
+  EXPECT_TRUE(machine.state().repairs().repair(damaged, record.value()));
   EXPECT_EQ(machine.read({"HGET", "key", "field"}), b("value"));
 
   peer.run({"HSET", "key", "field", "changed"});
-  EXPECT_FALSE(peer.state().cooler().find_record("key", damaged.summary));
+  EXPECT_FALSE(peer.state().repairs().find_record(wanted));
 }
 
 TEST(Tiering, UnreadableValueIsReplacedAndThenChanged_IsNeverRead) {
@@ -240,8 +220,9 @@ TEST(Tiering, RequestNamesKeysRepeatedly_EachColdValueCountsOnceForTheLimit) {
   machine.cool();
   const Words words{"MGET", "a", "b", "a", "b", "a", "c"};
   std::string visited;
-  machine.state().for_each_cold_value(parse_logged_call(views(words)), 3000,
-                                      [&](const Entry& entry) { visited += entry.key(); });
+  machine.state().for_each_cold_record(
+      parse_logged_call(views(words)), 3000,
+      [&](const NeededRecord& record) { visited += record.entry.key(); });
   EXPECT_EQ(visited, "abc");
 }
 

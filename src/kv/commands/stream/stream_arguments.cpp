@@ -78,4 +78,22 @@ Range find_entries(const collection::Stream& stream, const IdRange& ids) {
   return {first, end - first};
 }
 
+Range entries_near(const collection::Stream& stream, const IdRange& ids) {
+  if (ids.first > ids.last) return {};
+  const std::uint64_t first = stream.cells().bounds_of(ids.first).begin;
+  return {first, minus_or_zero(stream.bounds_after(ids.last).end, first)};
+}
+
+void add_entry(CellNeeds& needs, StreamId id) {
+  const Range range = entries_near(*needs.stream, {id, id});
+  needs.add_forward(range.first, std::min<std::uint64_t>(range.count, 1));
+}
+
+void needs_named_entries(CellNeeds& needs) {
+  for (const std::string_view word : needs.args.subspan(2)) {
+    const auto id = parse_stream_id(word);
+    if (id && needs.ranges.size() < CellNeeds::kRangesMax) add_entry(needs, *id);
+  }
+}
+
 }  // namespace holdfast::kv

@@ -8,6 +8,7 @@
 
 #include "collection/stream.hpp"
 #include "kv/core/batch.hpp"
+#include "kv/core/cell_needs.hpp"
 #include "kv/core/range.hpp"
 #include "kv/core/reply.hpp"
 
@@ -34,5 +35,11 @@ std::expected<IdRange, Reply> parse_id_range(std::string_view first, std::string
 
 // The entries of a stream with these ids, by their indexes.
 Range find_entries(const collection::Stream& stream, const IdRange& ids);
+// Returns a range that includes these entries. It loads no part, and so may have some more.
+Range entries_near(const collection::Stream& stream, const IdRange& ids);
+
+// These two are for Command::needs_cells. The second one takes each argument that is an id.
+void add_entry(CellNeeds& needs, collection::StreamId id);
+void needs_named_entries(CellNeeds& needs);
 
 }  // namespace holdfast::kv

@@ -192,9 +192,6 @@ Reply do_xsetid(Execution& execution, Args args) {
   return Reply::ok();
 }
 
-// The keys after STREAMS. The word is not among the first arguments of XREADGROUP, which may have a
-// group with this name.
-
 std::uint64_t count_in_ids(const EstimatedCall& call, std::uint64_t /*size*/) {
   const Args args = call.args;
   const bool is_forward = same_word(args[0], "xrange");
@@ -202,7 +199,34 @@ std::uint64_t count_in_ids(const EstimatedCall& call, std::uint64_t /*size*/) {
   const Stream* stream = find_typed<Stream>(call.keyspace, args[1]).value_or(nullptr);
   if (!ids || stream == nullptr) return 0;
   const auto count = args.size() > 4 ? parse_unsigned<std::uint64_t>(args.back()) : UINT64_MAX;
-  return std::min(find_entries(*stream, *ids).count, count.value_or(0));
+  return std::min(entries_near(*stream, *ids).count, count.value_or(0));
+}
+
+// The entries at both ends of the range are looked up, even if COUNT leaves one of them out.
+void needs_entry_range(CellNeeds& needs) {
+  const Args args = needs.args;
+  const bool is_forward = same_word(args[0], "xrange");
+  const auto ids = parse_id_range(args[is_forward ? 2 : 3], args[is_forward ? 3 : 2]);
+  const auto count = args.size() > 4 ? parse_unsigned<std::uint64_t>(args.back()) : UINT64_MAX;
+  if (!ids || !count) return;
+  const collection::CellRange first = needs.stream->cells().bounds_of(ids->first);
+  const collection::CellRange end = needs.stream->bounds_after(ids->last);
+  const std::uint64_t most = minus_or_zero(end.end, first.begin);
+  if (const collection::CellRange far = is_forward ? end : first; !far.empty())
+    needs.add_forward(far.begin, 1);
+  const std::uint64_t cells =
+      std::min(most, std::min(most, *count) + (is_forward ? first : end).size());
+  if (is_forward) {
+    needs.add_forward(first.begin, cells);
+  } else {
+    needs.add_backward(end.end, cells);
+  }
+}
+
+void needs_trimmed_entries(CellNeeds& needs) {
+  Args words = needs.args.subspan(2);
+  Trimming trimming(needs.rules);
+  if (words[0] != "*" && parse_xadd_options(words, trimming)) trimming.add_needs(needs);
 }
 
 // With DELREF or ACKED, trimming looks for each entry among the pending ones.
@@ -222,7 +246,8 @@ std::uint64_t work_of_trimming(const EstimatedCall& call) {
 // clang-format off
 constexpr Command kStreamCommands[] = {
     {.name = "xadd", .arity = -5, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
-     .run = do_xadd, .work = {work_of_trimming}, .since = "5.0.0",
+     .run = do_xadd, .work = {work_of_trimming},
+     .needs_cells = needs_trimmed_entries, .since = "5.0.0",
      .syntax = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold "
          "[LIMIT count]] <* | id> field value [field value ...]",
      .summary = "Puts an entry at the end of a stream, and replies with its id."},
@@ -230,17 +255,19 @@ constexpr Command kStreamCommands[] = {
      .run = do_xlen,
      .since = "5.0.0", .syntax = "key", .summary = "Counts the entries of a stream."},
     {.name = "xrange", .arity = -4, .keys = one_key(Use::kRead), .run = do_xrange,
-     .work = {.replied = count_in_ids}, .since = "5.0.0", .syntax = "key start end [COUNT count]",
+     .work = {.replied = count_in_ids},
+     .needs_cells = needs_entry_range, .since = "5.0.0", .syntax = "key start end [COUNT count]",
      .summary = "Reads the entries between two ids."},
     {.name = "xrevrange", .arity = -4, .keys = one_key(Use::kRead), .run = do_xrevrange,
-     .work = {.replied = count_in_ids}, .since = "5.0.0", .syntax = "key end start [COUNT count]",
+     .work = {.replied = count_in_ids},
+     .needs_cells = needs_entry_range, .since = "5.0.0", .syntax = "key end start [COUNT count]",
      .summary = "Like XRANGE, newest first."},
     {.name = "xsetid", .arity = -3, .flags = kGrows | kFast, .keys = one_key(Use::kUpdate),
-     .run = do_xsetid, .since = "5.0.0",
+     .run = do_xsetid, .needs_cells = needs_no_cells, .since = "5.0.0",
      .syntax = "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
      .summary = "Overwrites the last id and the counters of a stream."},
     {.name = "xtrim", .arity = -4, .flags = kFrees, .keys = one_key(Use::kRemove), .run = do_xtrim,
-     .work = {work_of_trimming}, .since = "5.0.0",
+     .work = {work_of_trimming}, .needs_cells = needs_trimmed_entries, .since = "5.0.0",
      .syntax = "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
      .summary = "Drops the oldest entries, down to a length or an id."},
 };

@@ -182,13 +182,16 @@ std::uint64_t work_in_groups(const EstimatedCall& call) {
 constexpr Command kStreamDeletionCommands[] = {
     {.name = "xackdel", .arity = -6, .flags = kFast, .keys = one_key(Use::kTake), .run = do_xackdel,
      .work = {work_in_groups<3>},
+     .needs_cells = needs_named_entries,
      .since = "8.2.0", .syntax = "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
      .summary = "Like XACK and XDELEX in one step."},
     {.name = "xdel", .arity = -3, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
-     .run = do_xdel, .since = "5.0.0", .syntax = "key id [id ...]",
+     .run = do_xdel,
+     .needs_cells = needs_named_entries, .since = "5.0.0", .syntax = "key id [id ...]",
      .summary = "Removes entries by their ids."},
     {.name = "xdelex", .arity = -5, .flags = kFrees | kFast, .keys = one_key(Use::kRemove),
-     .run = do_xdelex, .work = {work_in_groups<2>}, .since = "8.2.0",
+     .run = do_xdelex, .work = {work_in_groups<2>},
+     .needs_cells = needs_named_entries, .since = "8.2.0",
      .syntax = "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
      .summary = "Like XDEL, with a choice for entries that are pending."},
 };

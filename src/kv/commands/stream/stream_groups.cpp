@@ -19,7 +19,7 @@ bool has_gap_from(const Stream& stream, StreamId id) {
 
 // Whether entries that the group has not got may have been trimmed. REQUIRES: there is an entry.
 bool is_before_first(const Stream& stream, const ConsumerGroup& group) {
-  return group.last_delivered < stream.at(0).id;
+  return group.last_delivered < stream.id_at(0);
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ MapItems describe(const Stream& stream) {
       .add("max-deleted-entry-id", stream_id_reply(stream.max_deleted_id))
       .add("entries-added", size_reply(stream.entries_added))
       .add("recorded-first-entry-id",
-           stream_id_reply(stream.count() == 0 ? StreamId() : stream.at(0).id));
+           stream_id_reply(stream.count() == 0 ? StreamId() : stream.id_at(0)));
   return items;
 }
 
@@ -137,6 +137,8 @@ class FullReply {
   TimeShift to_unix_;
 };
 
+constexpr std::int64_t kDescribedByDefault = 10;  // entries, with FULL
+
 // The first or the last entry.
 Reply entry_or_null(const Stream& stream, bool is_first) {
   if (stream.count() == 0) return Reply::null();
@@ -145,7 +147,6 @@ Reply entry_or_null(const Stream& stream, bool is_first) {
 
 // XINFO STREAM key [FULL [COUNT count]]
 Reply do_xinfo_stream(const Keyspace& keyspace, std::uint32_t rules, Args args) {
-  constexpr std::int64_t kDefaultCount = 10;
   const auto stream = find_existing(keyspace, args);
   if (!stream) return stream.error();
   const Args options = args.subspan(3);
@@ -160,9 +161,9 @@ Reply do_xinfo_stream(const Keyspace& keyspace, std::uint32_t rules, Args args) 
   if (!same_word(options[0], "full") || !(options.size() == 1 || has_count)) {
     return wrong_subcommand("XINFO", args[1]);
   }
-  const auto count = has_count ? parse_integer(options[2]) : std::optional(kDefaultCount);
+  const auto count = has_count ? parse_integer(options[2]) : std::optional(kDescribedByDefault);
   if (!count) return not_an_integer();
-  const auto count_max = static_cast<std::uint64_t>(*count < 0 ? kDefaultCount : *count);
+  const auto count_max = static_cast<std::uint64_t>(*count < 0 ? kDescribedByDefault : *count);
   return FullReply(**stream, count_max == 0 ? UINT64_MAX : count_max, rules, keyspace.to_unix())
       .reply();
 }
@@ -207,6 +208,12 @@ Reply do_xinfo_consumers(const Keyspace& keyspace, const ReadContext& context, A
   return Reply::array(std::move(consumers));
 }
 
+void needs_described_entries(CellNeeds& needs) {
+  const bool is_full = needs.args.size() > 3;
+  needs.add_forward(0, is_full ? kDescribedByDefault : 1);
+  if (!is_full) needs.add_forward(minus_or_zero(needs.count, 1), 1);
+}
+
 constexpr Work kOnFullInfo{.replied = [](const EstimatedCall& call, std::uint64_t size) {
   return limited_by(call.args, 5, size);
 }};
@@ -216,13 +223,15 @@ constexpr Work kOnFullInfo{.replied = [](const EstimatedCall& call, std::uint64_
 // clang-format off
 constexpr Command kStreamInfoCommands[] = {
     {.name = "xinfo|consumers", .arity = 4, .keys = second_key(Use::kRead),
-     .run = do_xinfo_consumers, .since = "5.0.0", .syntax = "key group",
+     .run = do_xinfo_consumers,
+     .needs_cells = needs_no_cells, .since = "5.0.0", .syntax = "key group",
      .summary = "Tells who reads in a group, and how much is pending for each."},
     {.name = "xinfo|groups", .arity = 3, .keys = second_key(Use::kRead), .run = do_xinfo_groups,
-     .since = "5.0.0", .syntax = "key",
+     .needs_cells = needs_no_cells, .since = "5.0.0", .syntax = "key",
      .summary = "Tells how far each group of a stream has read."},
     {.name = "xinfo|stream", .arity = -3, .keys = second_key(Use::kRead), .run = do_xinfo_stream,
-     .work = kOnFullInfo, .since = "5.0.0", .syntax = "key [FULL [COUNT count]]",
+     .work = kOnFullInfo,
+     .needs_cells = needs_described_entries, .since = "5.0.0", .syntax = "key [FULL [COUNT count]]",
      .summary = "Describes a stream; with FULL, its entries and groups too."},
 };
 // clang-format on

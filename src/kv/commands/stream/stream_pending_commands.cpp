@@ -21,6 +21,9 @@ using collection::ConsumerGroup;
 using collection::Stream;
 using collection::StreamId;
 
+constexpr std::uint64_t kClaimedByDefault = 100;  // by XAUTOCLAIM
+constexpr std::uint64_t kVisitedPerClaim = 10;    // so that one call does not take too long
+
 // REQUIRES: index < group.pending().
 Reply pending_id_at(const ConsumerGroup& group, std::uint64_t index) {
   StreamId id;
@@ -266,12 +269,11 @@ Reply do_xclaim(Execution& execution, Args args) {
 Reply do_xautoclaim(Execution& execution, Args args) {
   if (auto error = refuse_consumer_name(args[3])) return std::move(*error);
   constexpr std::int64_t kCountMax = INT64_MAX / 16;
-  constexpr std::uint64_t kVisitedPerClaim = 10;  // so that one call does not take too long
   auto claim = begin_claim(execution, args, "XAUTOCLAIM");
   if (!claim) return claim.error();
   const auto start = parse_range_start(args[5]);
   if (!start) return start.error();
-  std::uint64_t count = 100;
+  std::uint64_t count = kClaimedByDefault;
   OptionReader in(args.subspan(6));
   while (in.has_more()) {
     if (in.take("count", 1)) {
@@ -303,6 +305,26 @@ Reply do_xautoclaim(Execution& execution, Args args) {
   return Reply::array({std::move(next_id), std::move(entries), Reply::array(std::move(deleted))});
 }
 
+// XAUTOCLAIM looks each pending entry up, until it has found enough idle ones.
+void needs_idle_entries(CellNeeds& needs) {
+  const ConsumerGroup* group = find_group(needs.stream, needs.args[2]);
+  const auto start = parse_range_start(needs.args[5]);
+  if (group == nullptr || !start) return;
+  std::uint64_t count = kClaimedByDefault;
+  for (OptionReader in(needs.args.subspan(6)); in.has_more();) {
+    if (in.take("count", 1)) {
+      count = parse_unsigned<std::uint32_t>(in.word()).value_or(UINT32_MAX);
+    } else {
+      in.word();
+    }
+  }
+  const std::uint64_t first = group->pending_below(*start);
+  const std::uint64_t visited = std::min(group->pending() - first, count * kVisitedPerClaim);
+  group->visit_pending(
+      first, std::min(visited, CellNeeds::kRangesMax),
+      [&](const ConsumerGroup::Pending& pending) { add_entry(needs, pending.id); });
+}
+
 // With the option IDLE, XPENDING may look at all pending entries of the group.
 std::uint64_t work_to_find_idle(const EstimatedCall& call) {
   if (call.args.size() < 4 || !same_word(call.args[3], "idle")) return 0;
@@ -320,15 +342,16 @@ std::uint64_t count_pending(const EstimatedCall& call, std::uint64_t size) {
 // clang-format off
 constexpr Command kStreamPendingCommands[] = {
     {.name = "xautoclaim", .arity = -6, .flags = kFast, .keys = one_key(Use::kTake),
-     .run = do_xautoclaim, .since = "6.2.0",
+     .run = do_xautoclaim, .needs_cells = needs_idle_entries, .since = "6.2.0",
      .syntax = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
      .summary = "Finds pending entries that are idle, and hands them to a consumer."},
     {.name = "xclaim", .arity = -6, .flags = kFast, .keys = one_key(Use::kUpdate), .run = do_xclaim,
+     .needs_cells = needs_named_entries,
      .since = "5.0.0", .syntax = "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME "
          "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
      .summary = "Hands the named pending entries to another consumer."},
     {.name = "xpending", .arity = -3, .keys = one_key(Use::kRead), .run = do_xpending,
-     .work = {work_to_find_idle, count_pending}, .since = "5.0.0",
+     .work = {work_to_find_idle, count_pending}, .needs_cells = needs_no_cells, .since = "5.0.0",
      .syntax = "key group [[IDLE min-idle-time] start end count [consumer]]",
      .summary = "Shows what a group was given and has not acknowledged."},
 };

@@ -178,7 +178,7 @@ std::uint64_t futile_until_ms(const Keyspace& keyspace, const StreamReading& rea
   const ConsumerGroup* group = find_group(stream, *reading.group);
   if (group == nullptr || reading.ids[i] != ">") return 0;
   const auto consumer = group->find_consumer(reading.consumer);
-  const bool has_news = entries_after(*stream, group->last_delivered, 1).count > 0;
+  const bool has_news = stream->bounds_after(group->last_delivered).begin < stream->count();
   return consumer && !has_news ? keyspace.to_unix()(consumer->seen_ms) + kSeenLagMaxMs : 0;
 }
 
@@ -210,9 +210,31 @@ std::uint64_t count_new_entries(const EstimatedCall& call, std::uint64_t /*size*
   for (std::size_t i = 0; reading && i < reading->keys.size(); ++i) {
     const Stream* stream = find_typed<Stream>(call.keyspace, reading->keys[i]).value_or(nullptr);
     const auto after = parse_read_start(stream, reading->ids[i]);
-    if (stream != nullptr && after) count += entries_after(*stream, *after, reading->count).count;
+    if (stream == nullptr || !after) continue;
+    count += std::min(reading->count, stream->count() - stream->bounds_after(*after).begin);
   }
   return count;
+}
+
+void needs_read_entries(CellNeeds& needs) {
+  const auto reading = parse_stream_reading(needs.args);
+  if (!reading) return;
+  const std::string_view id = needs.args[needs.at + reading->keys.size()];
+  const ConsumerGroup* group = find_group(needs.stream, reading->group.value_or(""));
+  if (reading->group && group == nullptr) return;
+  const auto after =
+      reading->group && id == ">" ? group->last_delivered : parse_read_start(needs.stream, id);
+  if (!after || *after == collection::kHighestId) return;
+  if (reading->group && id != ">") {
+    const std::uint64_t first = group->pending_below(reading->consumer, id_after(*after));
+    const std::uint64_t count = group->pending_of(reading->consumer) - first;
+    return group->visit_pending_of(reading->consumer, first,
+                                   std::min({count, reading->count, CellNeeds::kRangesMax}),
+                                   [&](StreamId pending) { add_entry(needs, pending); });
+  }
+  const collection::CellRange start = needs.stream->bounds_after(*after);
+  needs.add_forward(start.begin, start.size() + std::min(reading->count, needs.count),
+                    reading->group ? CellNeeds::Reader::kConsumer : CellNeeds::Reader::kAny);
 }
 
 constexpr Keys streams_from(int first) {
@@ -257,7 +279,7 @@ std::optional<StreamId> parse_read_start(const Stream* stream, std::string_view 
   if (text == "$") return stream == nullptr ? StreamId() : stream->last_id;
   if (text == "+") {
     const bool is_empty = stream == nullptr || stream->count() == 0;
-    return is_empty ? StreamId() : id_before(stream->at(stream->count() - 1).id);
+    return is_empty ? StreamId() : id_before(stream->id_at(stream->count() - 1));
   }
   return parse_stream_id(text);
 }
@@ -265,12 +287,14 @@ std::optional<StreamId> parse_read_start(const Stream* stream, std::string_view 
 // clang-format off
 constexpr Command kStreamReadCommands[] = {
     {.name = "xread", .arity = -4, .flags = flag::kWaitsIfAsked, .keys = streams_from(1),
-     .run = do_xread, .work = {.replied = count_new_entries}, .waits = waits_for_entries,
+     .run = do_xread, .work = {.replied = count_new_entries},
+     .needs_cells = needs_read_entries, .waits = waits_for_entries,
      .since = "5.0.0",
      .syntax = "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
      .summary = "Reads streams after given ids; with BLOCK, waits for entries."},
     {.name = "xreadgroup", .arity = -7, .flags = flag::kWaitsIfAsked, .keys = streams_from(4),
-     .run = do_xreadgroup, .waits = waits_for_entries, .since = "5.0.0",
+     .run = do_xreadgroup,
+     .needs_cells = needs_read_entries, .waits = waits_for_entries, .since = "5.0.0",
      .syntax = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key "
          "...] id [id ...]",
      .summary = "Gives a consumer its share of entries; with BLOCK, waits for them."},

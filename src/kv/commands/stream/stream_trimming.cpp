@@ -44,8 +44,8 @@ std::uint64_t in_whole_nodes(const Stream& stream, std::uint64_t count, std::uin
 // Returns the range of the group's pending list whose ids fall within the stream's `count` oldest
 // entries. The range may include ids of deleted entries. REQUIRES: count > 0.
 Range pending_among(const Stream& stream, const ConsumerGroup& group, std::uint64_t count) {
-  const std::uint64_t first = group.pending_below(stream.at(0).id);
-  const StreamId last = stream.at(count - 1).id;
+  const std::uint64_t first = group.pending_below(stream.id_at(0));
+  const StreamId last = stream.id_at(count - 1);
   return {first, group.pending_below(last) + (group.find_pending(last) ? 1 : 0) - first};
 }
 
@@ -192,6 +192,23 @@ std::uint64_t Trimming::trim(Stream& stream, Garbage& garbage) const {
   if (pending_ == Pending::kDelete) forget_pending(stream, surplus);
   stream.trim(0, surplus, garbage);
   return surplus;
+}
+
+// The entries before the new first one are needed too; see in_whole_nodes().
+void Trimming::add_needs(CellNeeds& needs) const {
+  if (by_ == By::kNothing) return;
+  needs.is_unbounded = pending_.value_or(Pending::kKeep) != Pending::kKeep;
+  const std::uint64_t surplus = minus_or_zero(needs.count, length_max_);
+  if (by_ == By::kLength && needs.count < length_max_) return;
+  const std::uint64_t edge =
+      by_ == By::kId ? needs.stream->cells().bounds_of(first_id_).begin : surplus;
+  const std::uint64_t limit = is_approximate_ ? limit_.value_or(kDefaultLimit) : 0;
+  const std::uint64_t before = is_approximate_ ? kNodeEntries : 0;
+  if (limit != 0 && limit < edge) {
+    if (by_ == By::kId) needs.add_forward(edge, 1);
+    return needs.add_forward(minus_or_zero(limit, before), std::min(limit, before) + 1);
+  }
+  needs.add_forward(minus_or_zero(edge, before), std::min(edge, before) + 1);
 }
 
 std::uint64_t Trimming::count_lookups(const Stream& stream) const {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "collection/stream.hpp"
+#include "kv/core/cell_needs.hpp"
 #include "kv/core/option_reader.hpp"
 
 namespace holdfast::kv {
@@ -35,6 +36,7 @@ class Trimming {
   std::uint64_t trim(collection::Stream& stream, collection::Garbage& garbage) const;
   // An upper bound for the look-ups in consumer groups that trim() needs.
   std::uint64_t count_lookups(const collection::Stream& stream) const;
+  void add_needs(CellNeeds& needs) const;
 
  private:
   enum class By : std::uint8_t { kNothing, kLength, kId };
