@@ -194,19 +194,23 @@ def restart_ms(node: Node) -> float:
     return (time.monotonic() - begin) * 1e3
 
 
+def make_snapshot(node: Node) -> None:
+    applied = node.status()["applied_index"]
+
+    def has_snapshot() -> bool:
+        status = node.status()
+        if status["snapshot_index"] < applied and not status["making_snapshot"]:
+            node.ask("BGSAVE")
+        return bool(status["snapshot_index"] >= applied)
+
+    wait_until("a snapshot", has_snapshot, LONG_WAIT_S)
+
+
 def start_ms(setup: Setup, keys: int, kib: int) -> float:
     with setup.tiered_cluster(1, setup.memory_mb) as cluster:
         node = cluster[1]
         setup.fill(node, f"SET s:<key> <text:{kib << 10}>", keys)
-        applied = node.status()["applied_index"]
-
-        def has_snapshot() -> bool:
-            status = node.status()
-            if status["snapshot_index"] < applied and not status["making_snapshot"]:
-                node.ask("BGSAVE")
-            return bool(status["snapshot_index"] >= applied)
-
-        wait_until("a snapshot", has_snapshot, LONG_WAIT_S)
+        make_snapshot(node)
         return statistics.median(restart_ms(node) for _ in range(3))
 
 

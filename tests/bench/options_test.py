@@ -79,7 +79,7 @@ def test_a_run_measures_the_chosen_system_with_its_files_in_data(holdfast, tools
 
 
 @pytest.mark.parametrize("name", [
-    "bench/documents", "bench/instructions", "bench/tiering",
+    "bench/backlog", "bench/documents", "bench/instructions", "bench/tiering",
     "bench/cloud-disk", "bench/costs", "bench/job-latency", "bench/memory-limit", "bench/moves", "bench/shards",
     "bench/search", "bench/sizes", "bench/train", "scripts/bench", "scripts/bench-restart", "scripts/soak-slow-disk"])
 def test_each_program_finds_its_modules_from_any_folder(name, tmp_path):
