@@ -6,6 +6,7 @@ import itertools
 import multiprocessing
 import random
 import statistics
+import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
@@ -16,7 +17,7 @@ from harness import Cluster, Faults, Process, Program, encode, wait_until
 from servers import MIB, PATIENT, QUIET, await_reads, serving
 from tiering.jobs import GROUP, KINDS, Pipe, Queue, StreamQueue, jobs_of, windows
 from tiering_rows import make_snapshot, restart_ms
-from tiering_systems import LONG_WAIT_S, counter
+from tiering_systems import LONG_WAIT_S, counter, device_io
 from workloads import Failed
 
 WINDOW = 256  # the jobs that a client has under way
@@ -71,9 +72,28 @@ def settle(cluster: Cluster) -> None:
                LONG_WAIT_S)
 
 
-def written_bytes(servers: Sequence[Process]) -> int:
-    return sum(int(Path(f"/proc/{server.popen.pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0])
-               for server in servers)
+class WrittenBytes:
+    """Counts the bytes that some servers write from now on, in two ways.
+
+    Linux charges a process for each whole folio of the page cache that it changes, also if only one block of it is
+    written. The device counts the blocks, but also those of the file system's journal and of other programs.
+    """
+
+    def __init__(self, servers: Sequence[Process]) -> None:
+        self._servers = servers
+        self._first = self._counts()
+
+    def figures(self, row: str, label: str, client_bytes: int) -> Figures:
+        for source, count in self._counts().items():
+            times = (count - self._first[source]) / (len(self._servers) * client_bytes)
+            yield Figure(row, f"{label}: bytes written per byte, {source}", f"{times:.2f}")
+
+    def _counts(self) -> dict[str, int]:
+        files = (Path(f"/proc/{server.popen.pid}/io").read_text() for server in self._servers)
+        counts = {"by `write_bytes`": sum(int(text.split("\nwrite_bytes:")[1].split()[0]) for text in files)}
+        with contextlib.suppress(Failed):  # The folder may not be on a block device.
+            counts["by the device"] = device_io(Path(tempfile.gettempdir()))[1]
+        return counts
 
 
 class Meter:
@@ -81,10 +101,10 @@ class Meter:
 
     def __init__(self, setup: Setup, servers: Sequence[Process], await_rest: Callable[[], None]) -> None:
         self._setup, self._servers, self._await_rest = setup, servers, await_rest
-        self._first_cpu_s, self._first_written = self._cpu_s(), written_bytes(servers)
+        self._first_cpu_s, self._first_written = self._cpu_s(), WrittenBytes(servers)
 
     def phase(self, name: str, work: Callable[[], None]) -> Figures:
-        cpu_s, written, begin = self._cpu_s(), written_bytes(self._servers), time.monotonic()
+        cpu_s, written, begin = self._cpu_s(), WrittenBytes(self._servers), time.monotonic()
         work()
         seconds = time.monotonic() - begin
         self._await_rest()
@@ -96,12 +116,10 @@ class Meter:
         peak = max(server.resident_bytes(peak=True) for server in self._servers)
         yield Figure("memory", "peak of a node's resident MiB", f"{peak / MIB:,.0f}")
 
-    def _costs(self, name: str, cpu_s: float, written: int) -> Figures:
+    def _costs(self, name: str, cpu_s: float, written: WrittenBytes) -> Figures:
         setup = self._setup
         yield Figure("time", f"{name}: CPU µs per job", f"{(self._cpu_s() - cpu_s) * 1e6 / setup.jobs:.1f}")
-        stored = len(self._servers) * setup.jobs * setup.job_bytes
-        yield Figure("written", f"{name}: bytes written per byte of job",
-                     f"{(written_bytes(self._servers) - written) / stored:.2f}")
+        yield from written.figures("written", name, setup.jobs * setup.job_bytes)
 
     def _cpu_s(self) -> float:
         return sum(server.cpu_s() for server in self._servers)
@@ -153,13 +171,12 @@ def histories(setup: Setup, kind: str, has_tiering: bool) -> Figures:
         for number, queue in enumerate(queues):
             queue.fill(range(number * length, (number + 1) * length), 4 * WINDOW)
         settle(cluster)
-        written, reads, choose = written_bytes(list(cluster)), ColdReads(cluster), random.Random(0).choice
+        written, reads, choose = WrittenBytes(list(cluster)), ColdReads(cluster), random.Random(0).choice
         for numbers in windows(range(setup.messages), MESSAGES_AT_ONCE):
             pipe.execute(b"".join(choose(queues).pushes(one) for one in windows(numbers, 1)))
         settle(cluster)
-        times = (written_bytes(list(cluster)) - written) / (len(cluster) * setup.messages * MESSAGE_BYTES)
         label = f"appends to {setup.histories:,} histories"
-        yield Figure("histories", f"{label}: bytes written per byte of message", f"{times:.2f}")
+        yield from written.figures("histories", label, setup.messages * MESSAGE_BYTES)
         yield from reads.figures("histories", label)
 
 

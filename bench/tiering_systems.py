@@ -87,13 +87,17 @@ class System:
         return int(dict(line.split(": ") for line in lines)[name])
 
     def device_io(self) -> tuple[int, int]:
-        """Returns the completed reads and the written bytes of the whole block device."""
-        device = self.folder.stat().st_dev
-        stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-        if not stat.exists():
-            raise Failed(f"{self.folder} is not on a block device; give --data a folder that is")
-        counters = stat.read_text().split()
-        return int(counters[0]), 512 * int(counters[6])
+        return device_io(self.folder)
+
+
+def device_io(folder: Path) -> tuple[int, int]:
+    """Returns the completed reads and the written bytes of the whole block device."""
+    device = folder.stat().st_dev
+    stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    if not stat.exists():
+        raise Failed(f"{folder} is not on a block device; give --data a folder that is")
+    counters = stat.read_text().split()
+    return int(counters[0]), 512 * int(counters[6])
 
 
 def files_in(folder: Path) -> list[Path]:
