@@ -59,7 +59,10 @@ class Pipe(contextlib.ExitStack):
 
 
 class Queue:
-    """A key that gets numbered jobs of one size. Taking jobs fails unless they are the expected ones."""
+    """A key that gets numbered jobs of one size. Taking jobs fails unless they are the expected ones.
+
+    With shards, the key needs a hash tag.
+    """
 
     def __init__(self, pipe: Pipe, key: str, job_bytes: int) -> None:
         self.pipe, self.key, self.job_bytes = pipe, key, job_bytes
@@ -109,7 +112,7 @@ class ListQueue(Queue):
     MOVE = "return redis.call('LMOVE', KEYS[1], KEYS[2], 'RIGHT', 'LEFT')"
 
     def take(self, numbers: range, by_script: bool = False) -> None:
-        keys = self.key, f"{{{self.key}}}:taken"
+        keys = self.key, f"{self.key}:taken"
         move = encode("EVAL", self.MOVE, 2, *keys) if by_script else encode("LMOVE", *keys, "RIGHT", "LEFT")
         self._check(self.pipe.execute(move * len(numbers))[1::2], numbers)
         self.pipe.execute(encode("DEL", keys[1]))
