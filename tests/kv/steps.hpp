@@ -20,7 +20,7 @@ inline Words transaction_of(const std::vector<Words>& commands) {
   return words.words();
 }
 
-inline Words as_script(const std::vector<Words>& commands) {
+inline Words script_of(const std::vector<Words>& commands) {
   Words words{"EVAL",
               "local replies, at = {}, 1 while ARGV[at] do local last = at + ARGV[at] "
               "table.insert(replies, redis.pcall(unpack(ARGV, at + 1, last))) at = last + 1 end "

@@ -93,7 +93,7 @@ TEST_F(Parts, QueueIsDrained_EachPartIsReadOnceAndNeverWrittenAgain) {
 TEST_F(Parts, ConsumerWhoseReadsAreServed_NeverWaitsForTheDiskAfterItsFirstPart) {
   for (const Words& words :
        {Words{"RPOP", "l"},
-        as_script({{"LMOVE", "l", "busy", "LEFT", "RIGHT"}, {"DEL", "busy"}}),
+        script_of({{"LMOVE", "l", "busy", "LEFT", "RIGHT"}, {"DEL", "busy"}}),
         {"XREADGROUP", "GROUP", "g", "c", "COUNT", "2", "NOACK", "STREAMS", "x", ">"}}) {
     const std::uint64_t before = loaded.counts().blocking_reads;
     for (int i = 0; i < 1500; ++i) {
@@ -122,7 +122,7 @@ TEST_F(Parts, ScanBeyondTheLimitOfWork_IsRefusedHotAndColdAlike) {
     const std::uint64_t before = sim::digest_of_data(one->state());
     const Words scan{"LREM", "l", "0", job(1)};
     EXPECT_THAT(error_of(one->run(scan)), HasSubstr("work"));
-    EXPECT_THAT(error_of(one->run(as_script({{"LPOP", "l"}, scan}))), HasSubstr("work"));
+    EXPECT_THAT(error_of(one->run(script_of({{"LPOP", "l"}, scan}))), HasSubstr("work"));
     EXPECT_EQ(sim::digest_of_data(one->state()), before);
     EXPECT_EQ(one->run({"LREM", "l", "1", job(1)}), n(1));
     EXPECT_EQ(one->run({"LSET", "l", "4000", "new"}), kOk);

@@ -38,7 +38,7 @@ class RandomParts : public testing::TestWithParam<Sizes> {
     for (Words& words : commands) words = random.any();
     if (random.one_in(4)) return run({transaction_of(commands)});
     if (!random.one_in(3)) return run(commands);
-    Words script = as_script(commands);
+    Words script = script_of(commands);
     if (random.one_in(4)) script[1].replace(script[1].find("return"), 6, "redis.call('none') --");
     run({script});
   }

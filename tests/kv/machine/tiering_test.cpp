@@ -66,7 +66,7 @@ TEST(Tiering, RequestIsTriedAgainAfterAHalt_TheAllowanceDoesNotCutItOff) {
 std::vector<Words> requests_of(RandomChanges& random) {
   std::vector<Words> commands = random.next(6);
   if (random.one_in(3)) return {transaction_of(commands)};
-  return random.one_in(3) ? std::vector<Words>{as_script(commands)} : commands;
+  return random.one_in(3) ? std::vector<Words>{script_of(commands)} : commands;
 }
 
 void expect_equal_keys(TieredMachine& cold, TieredMachine& hot) {
@@ -185,7 +185,7 @@ TEST(Tiering, LimitOfLoadedBytes_CountsHotValuesAlike) {
     machine->memory = MemoryBudget::of(1 << 30, 0, 0);
     machine->memory->request_bytes_max = 100'000;
     const std::uint64_t before = sim::digest_of_data(machine->state());
-    const Words all = as_script({{"APPEND", "a", "y"}, {"APPEND", "b", "y"}, {"BITCOUNT", "c"}});
+    const Words all = script_of({{"APPEND", "a", "y"}, {"APPEND", "b", "y"}, {"BITCOUNT", "c"}});
     EXPECT_THAT(error_of(machine->run(all)), HasSubstr("data-tiering"));
     EXPECT_EQ(sim::digest_of_data(machine->state()), before);
     EXPECT_EQ(machine->run({"APPEND", "a", "y"}), n(40'001));
