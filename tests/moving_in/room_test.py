@@ -71,8 +71,8 @@ class Room:
         assert needed_in(output, "on disk") == pytest.approx(figure(target.shape.entry, "tiered_data_bytes"), rel=0.05)
 
     @pytest.mark.parametrize("options", [SMALL, SMALL[1:]], ids=["tiered", "plain"])
-    def test_ListThatCannotBeCold_DoesNotFitWithTieringEither(self, small_target, source, options):
-        write(source, 1, "'RPUSH', i, string.rep('x', 20000)", 1500)
+    def test_SetThatCannotBeCold_DoesNotFitWithTieringEither(self, small_target, source, options):
+        write(source, 1, "'SADD', i, j .. string.rep('x', 20000)", 1500)
         output = small_target(*options).run("import", source.url, code=1)
         assert "will probably not fit" in output and "With the setting" not in output
 

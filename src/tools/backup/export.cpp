@@ -113,7 +113,11 @@ class Export {
       }
       if (!is_chosen(database, pair.key)) return;
       estimated_bytes_ += estimate_exported_bytes(pair);
-      if (rdb_) rdb_->survey(target_of(database), pair);
+      if (rdb_) {
+        rdb_->survey(target_of(database), pair);
+      } else {
+        commands_.survey(database, pair);
+      }
     };
     StoreBackup::read(part, {.pair = note});
   }
@@ -149,7 +153,7 @@ class Export {
       rdb_->put(target_of(database), pair, buffer_);
     } else {
       select(target_of(database));
-      if (!commands_.put(pair, feed != nullptr, buffer_)) {
+      if (!commands_.put(database, pair, feed != nullptr, buffer_)) {
         return say_of_feed("is not exported, because RESTORE can't take it. --format rdb has it");
       }
     }

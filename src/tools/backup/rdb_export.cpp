@@ -4,6 +4,7 @@
 
 #include "tools/common/files.hpp"
 #include "tools/common/terminal.hpp"
+#include "tools/import/queue_digest.hpp"
 
 namespace holdfast::tools {
 namespace {
@@ -36,9 +37,8 @@ kv::RdbHead RdbExport::load(const kv::Pair& pair) {
   // A large value is split over several pairs, called pieces. For a later piece of a stream, reuse
   // the stream in `part_`, and drop only its entries. The piece needs the field names from the
   // first piece, and extends the existing consumer groups.
-  if (auto* stream = pair.piece == 0 ? nullptr : kv::find_in<collection::Stream>(part_)) {
-    collection::Garbage garbage;
-    if (stream->count() > 0) stream->trim(0, stream->count(), garbage);
+  if (pair.piece > 0 && kv::type_of(part_) == kv::Type::kStream) {
+    importing::drop_elements(part_);
   } else if (pair.piece == 0 || !kv::is_structure(pair.type)) {
     part_ = kv::make_content(pair.type);
   }

@@ -174,7 +174,8 @@ class Comparison {
   void look_again(Server& master, Server& shard, Words keys) {
     constexpr int kLooksMax = 5;
     const auto summary_of = [&](const DumpedKey& key) {
-      return std::pair(key.payload ? std::hash<std::string>()(*key.payload) : 0,
+      const std::size_t hash = key.payload ? std::hash<std::string>()(*key.payload) : 0;
+      return std::pair(key.digest ? key.digest->hash() : hash,
                        master.reader.is_exact() ? key.expires_ms : 0);
     };
     for (int look = 0; look < kLooksMax && !keys.empty(); ++look) {

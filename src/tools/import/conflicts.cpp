@@ -32,13 +32,15 @@ Finding compare_with_stored(Environment& environment, StoredKeys& target, std::u
     const std::string where = database == 0 ? "" : fmt::format(" of database {}", database);
     return Finding{kConflict, fmt::format("the key {}{} {}", in_quotes(name), where, how)};
   };
-  if (!imported.payload && imported.error.empty()) return {kObsolete};
+  if (!imported.exists() && imported.error.empty()) return {kObsolete};
   if (const std::string& error = stored.error.empty() ? imported.error : stored.error;
       !error.empty())
     return conflict("exists in the cluster, and can't be compared (" + error + ")");
-  if (!stored.payload) return {kMissing};
-  if (has_same_value(*imported.payload, *stored.payload, environment.unix_ms())) return {kEqual};
-  if (is_stream_payload(*imported.payload) && target.keeps_feed(database, name)) return {kObsolete};
+  if (!stored.exists()) return {kMissing};
+  if (has_same_value(imported, stored, environment.unix_ms())) return {kEqual};
+  const bool is_stream = imported.digest ? imported.digest->type() == kv::Type::kStream
+                                         : is_stream_payload(*imported.payload);
+  if (is_stream && target.keeps_feed(database, name)) return {kObsolete};
   return conflict("has another value in the cluster");
 }
 
@@ -76,7 +78,10 @@ void ConflictCheck::add_batch(const Place& place, Args args) {
 
 void ConflictCheck::add_to_key(const Place& place, Args args) {
   if (handling_ == Handling::kPassed) return next_.add(place, args);
-  if (handling_ == Handling::kCompared) return scratch_.execute(args);
+  if (handling_ == Handling::kCompared) {
+    if (!queue_.take(args)) scratch_.execute(args);
+    return;
+  }
   key_->commands.emplace_back(place, Words(args.begin(), args.end()));
   key_->bytes += bytes_of_words(args);
   if (key_->bytes <= kWaitingBytesMax) return;
@@ -95,10 +100,11 @@ void ConflictCheck::end_key(bool is_whole) {
     if (is_whole) enqueue(std::move(*key));
     return;
   }
-  const DumpedKey imported = scratch_.take(key->name);
+  std::optional<DumpedKey> imported = queue_.finish(environment_.unix_ms());
+  if (!imported) imported = scratch_.take(key->name);
   if (!is_whole) return;
   // If the target has lost the key meanwhile, it was deleted or has expired, so it is skipped.
-  count(compare_with_stored(environment_, target_, database_, key->name, imported,
+  count(compare_with_stored(environment_, target_, database_, key->name, *imported,
                             target_.read(database_, key->name)));
 }
 

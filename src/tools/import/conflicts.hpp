@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tools/import/export_form.hpp"
+#include "tools/import/rebuilt_queue.hpp"
 #include "tools/import/scratch_key.hpp"
 #include "tools/import/stored_keys.hpp"
 
@@ -83,6 +84,8 @@ class ConflictCheck : public Destination {
   Destination& next_;
   Report report_;
   ScratchKey scratch_;
+  RebuiltQueue
+      queue_;  // takes the place of `scratch_` for a list or stream that is too large to wait
   KeyParts parts_;
   std::uint32_t database_ = 0;
   std::vector<Key> waiting_;

@@ -5,7 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/codec.hpp"
 #include "base/integer.hpp"
 #include "kv/commands/hyperloglog.hpp"
 #include "kv/core/import_state.hpp"
@@ -29,16 +28,6 @@ bool is_same_value(std::string_view one, std::string_view other) {
   kv::Registers first{};
   kv::Registers second{};
   return kv::merge_registers(one, first) && kv::merge_registers(other, second) && first == second;
-}
-
-bool is_same_value(const collection::List& one, const collection::List& other) {
-  const auto bytes_of = [](const collection::List& list) {
-    std::string bytes;
-    list.visit(0, list.count(), Direction::kForward,
-               [&](std::string_view element) { Writer(bytes).put_bytes(element); });
-    return bytes;
-  };
-  return bytes_of(one) == bytes_of(other);
 }
 
 bool is_same_value(const collection::Set& one, const collection::Set& other) {
@@ -80,36 +69,6 @@ bool is_same_value(const collection::Hash& one, const collection::Hash& other, s
   return is_part_of(one, other) && is_part_of(other, one);
 }
 
-bool is_same_value(const collection::Stream& one, const collection::Stream& other) {
-  const auto bytes_of = [](const collection::Stream& stream) {
-    std::string bytes;
-    Writer out(bytes);
-    const auto put_id = [&](collection::StreamId id) { out.put(id.ms), out.put(id.seq); };
-    put_id(stream.last_id);
-    out.put(stream.count());
-    stream.visit(0, stream.count(), Direction::kForward,
-                 [&](const collection::Stream::Entry& entry) {
-                   put_id(entry.id);
-                   entry.fields.visit([&](std::string_view name, std::string_view value) {
-                     out.put_bytes(name);
-                     out.put_bytes(value);
-                   });
-                 });
-    for (const auto& [name, group] : stream.groups) {
-      out.put_bytes(name);
-      put_id(group.last_delivered);
-      out.put(group.pending());
-      group.visit_pending(0, group.pending(),
-                          [&](const collection::ConsumerGroup::Pending& pending) {
-                            put_id(pending.id);
-                            out.put_bytes(pending.consumer);
-                          });
-    }
-    return bytes;
-  };
-  return bytes_of(one) == bytes_of(other);
-}
-
 // Compares two Bloom filters. Their parameter "bits per item" is ignored, because its last digit
 // depends on the server's implementation of log().
 bool is_same_value(const collection::Bloom& one, const collection::Bloom& other) {
@@ -127,46 +86,118 @@ std::optional<std::string> text_in_dump(std::string_view payload) {
                                                            : std::nullopt;
 }
 
-KeyDifference difference_of_values(std::string_view source, std::string_view cluster,
+// A value in the form in which it is compared. It has no type if it can't be read.
+struct DecodedValue {
+  explicit DecodedValue(const DumpedKey& key) : digest(key.digest) {
+    constexpr std::size_t kBytesMax = INT32_MAX;
+    if (digest) {
+      type = digest->type();
+    } else if (auto loaded = kv::load_dump({}, *key.payload, kBytesMax)) {
+      entry = std::move(*loaded);
+      type = entry->type();
+      if (is_queue(*type)) digest = QueueDigest::of(entry->content());
+    }
+  }
+
+  std::optional<kv::Type> type;
+  std::optional<QueueDigest> digest;  // for a list or a stream
+  kv::EntryHandle entry;              // for the other types
+};
+
+KeyDifference difference_of_values(const DumpedKey& source, const DumpedKey& cluster,
                                    std::uint64_t now_ms, FieldExpiries expiries) {
-  constexpr std::size_t kBytesMax = INT32_MAX;
-  if (source == cluster) return {};
-  if (const auto text = text_in_dump(source), copy = text_in_dump(cluster); text && copy)
-    return difference_of_documents(*text, *copy);
-  const auto one = kv::load_dump({}, source, kBytesMax);
-  const auto other = kv::load_dump({}, cluster, kBytesMax);
-  if (!one || !other) return {"has a value that Holdfast can't read"};
-  const kv::Type type = (*one)->type();
-  if (type != (*other)->type()) {
-    return {"is a " + std::string(kv::name_of(type)) + " at the source, and a " +
-            std::string(kv::name_of((*other)->type())) + " in the cluster"};
+  if (source.payload && cluster.payload) {
+    if (source.payload == cluster.payload) return {};
+    const auto text = text_in_dump(*source.payload), copy = text_in_dump(*cluster.payload);
+    if (text && copy) return difference_of_documents(*text, *copy);
+  }
+  const DecodedValue one(source), other(cluster);
+  if (!one.type || !other.type) return {"has a value that Holdfast can't read"};
+  if (one.type != other.type) {
+    return {"is a " + std::string(kv::name_of(*one.type)) + " at the source, and a " +
+            std::string(kv::name_of(*other.type)) + " in the cluster"};
   }
   const auto is_same_collection = [&]<class T>(const T& value) {
-    const T& copy = *kv::find_in<T>((*other)->content());
+    const T& copy = *kv::find_in<T>(other.entry->content());
     if constexpr (std::is_same_v<T, collection::Hash>) {
       return is_same_value(value, copy, now_ms, expiries);
+    } else if constexpr (is_queue(kv::kTypeOf<T>)) {
+      return false;  // their digests are compared instead
     } else if constexpr (std::is_same_v<T, json::Document>) {
       return value.text() == copy.text();
     } else {
       return is_same_value(value, copy);
     }
   };
-  const bool is_same = type == kv::Type::kString
-                           ? is_same_value((*one)->view(), (*other)->view())
-                           : kv::with_collection((*one)->content(), is_same_collection);
+  const bool is_same = one.digest ? one.digest == other.digest
+                       : one.type == kv::Type::kString
+                           ? is_same_value(one.entry->view(), other.entry->view())
+                           : kv::with_collection(one.entry->content(), is_same_collection);
   return {is_same ? "" : "has another value"};
+}
+
+// Returns nullopt for a list that no longer exists.
+std::optional<QueueDigest> digest_in_pages(Link& server, const std::string& key, kv::Type type) {
+  constexpr std::size_t kPartBytes = 256 << 10;
+  QueueDigest digest(type);
+  const auto add = [&](const kv::Content& part) { digest.add_elements(part); };
+  const kv::Content last = read_in_pages(server, key, type, {kPartBytes, add, [] { return 0; }});
+  add(last);
+  const auto* stream = kv::find_in<collection::Stream>(last);
+  if (stream != nullptr) digest.set_groups(*stream);
+  return stream == nullptr && digest.count() == 0 ? std::nullopt : std::optional(digest);
 }
 
 }  // namespace
 
-void KeyReader::request(const Words& keys) {
-  using Pair = std::array<std::string_view, 2>;
+// A server that refuses MEMORY USAGE tells only the length, so the size is guessed from that. A key
+// whose type or length is refused counts as short.
+std::vector<bool> KeyReader::find_long_queues(const Words& keys) {
+  constexpr std::uint64_t kDumpedBytesMax = 8 << 20;
+  constexpr std::uint64_t kGuessedElementBytes = 1 << 10;
   std::string requests;
-  for (const std::string& key : keys) {
-    resp::write_request(Pair{"DUMP", key}, requests);
-    resp::write_request(Pair{is_exact_ ? "PEXPIRETIME" : "PTTL", key}, requests);
-    if (!is_exact_) resp::write_request(std::array<std::string_view, 1>{"TIME"}, requests);
+  const auto ask = [&](std::initializer_list<std::string_view> words) {
+    resp::write_request(words, requests);
+  };
+  for (const std::string& key : keys) ask({"TYPE", key});
+  link_.send(std::exchange(requests, {}));
+  std::vector<std::size_t> queues;
+  for (std::size_t at = 0; at < keys.size(); ++at) {
+    const resp::Value reply = link_.receive();
+    const auto type = kv::type_named(text_in(reply));
+    if (!type || !is_queue(*type)) continue;
+    queues.push_back(at);
+    ask({type == kv::Type::kList ? "LLEN" : "XLEN", keys[at]});
+    ask({"MEMORY", "USAGE", keys[at]});
   }
+  link_.send(requests);
+  std::vector<bool> is_long(keys.size());
+  for (const std::size_t at : queues) {
+    const std::uint64_t length = number_in(link_.receive()).value_or(0);
+    const std::uint64_t bytes = number_in(link_.receive()).value_or(length * kGuessedElementBytes);
+    is_long[at] = length > 0 && bytes > kDumpedBytesMax;
+  }
+  return is_long;
+}
+
+void KeyReader::add_request(const std::string& key, bool is_dumped, std::string& requests) {
+  using Pair = std::array<std::string_view, 2>;
+  if (is_dumped) resp::write_request(Pair{"DUMP", key}, requests);
+  resp::write_request(Pair{is_exact_ ? "PEXPIRETIME" : "PTTL", key}, requests);
+  if (!is_exact_) resp::write_request(std::array<std::string_view, 1>{"TIME"}, requests);
+  is_dumped_.push_back(is_dumped);
+}
+
+void KeyReader::request(const Words& keys) {
+  const std::vector<bool> is_long = find_long_queues(keys);
+  std::string requests;
+  for (std::size_t at = 0; at < keys.size(); ++at) add_request(keys[at], !is_long[at], requests);
+  link_.send(requests);
+}
+
+void KeyReader::request_dump(const std::string& key) {
+  std::string requests;
+  add_request(key, true, requests);
   link_.send(requests);
 }
 
@@ -184,7 +215,10 @@ DumpedKey KeyReader::next() {
   const auto integer_in = [](const resp::Value& reply) {
     return parse_integer(text_in(reply)).value_or(0);
   };
-  resp::Value payload = receive();
+  const bool is_dumped = is_dumped_.front();
+  is_dumped_.pop_front();
+  if (!is_dumped) key = {.error = "the value is too long for DUMP", .is_too_large = true};
+  resp::Value payload = is_dumped ? receive() : resp::Value();
   std::int64_t ms = integer_in(receive());
   if (!is_exact_) {
     const resp::Value time = receive();
@@ -203,33 +237,37 @@ DumpedKey KeyReader::read(const std::string& name, std::uint64_t now_ms) {
   DumpedKey key = next();
   if (!key.is_too_large) return key;
   try {
-    return {dump_in_pages(link_, name, now_ms), key.expires_ms};
+    const std::optional<kv::Type> type = type_of_key(link_, name);
+    if (!type) return {.expires_ms = key.expires_ms};
+    if (is_queue(*type))
+      return {.expires_ms = key.expires_ms, .digest = digest_in_pages(link_, name, *type)};
+    return {dump_in_pages(link_, name, *type, now_ms), key.expires_ms};
   } catch (const Failure& failure) {
     if (failure.reply.empty()) throw;
     return {.error = failure.reply};
   }
 }
 
-bool has_same_value(std::string_view payload, std::string_view other, std::uint64_t now_ms) {
-  return difference_of_values(payload, other, now_ms, FieldExpiries::kIgnored).text.empty();
+bool has_same_value(const DumpedKey& one, const DumpedKey& other, std::uint64_t now_ms) {
+  return difference_of_values(one, other, now_ms, FieldExpiries::kIgnored).text.empty();
 }
 
 KeyDifference difference_of(const DumpedKey& source, const DumpedKey& cluster,
                             std::uint64_t tolerance_ms, std::uint64_t now_ms) {
   if (!source.error.empty()) return {"can't be read at the source: " + source.error};
   if (!cluster.error.empty()) return {"can't be read in the cluster: " + cluster.error};
-  if (!source.payload || !cluster.payload) {
+  if (!source.exists() || !cluster.exists()) {
     // Tolerate a key that is missing on one side if it is about to expire on the other, because the
     // two sides don't expire it at the same instant.
     constexpr std::uint64_t kSoonMs = 1000;
     const std::uint64_t expires_ms = std::max(source.expires_ms, cluster.expires_ms);
     if (expires_ms != 0 && expires_ms <= now_ms + kSoonMs) return {};
-    return {source.payload    ? "is missing in the cluster"
-            : cluster.payload ? "is only in the cluster"
-                              : ""};
+    return {source.exists()    ? "is missing in the cluster"
+            : cluster.exists() ? "is only in the cluster"
+                               : ""};
   }
   KeyDifference difference =
-      difference_of_values(*source.payload, *cluster.payload, now_ms, FieldExpiries::kCompared);
+      difference_of_values(source, cluster, now_ms, FieldExpiries::kCompared);
   const auto [earlier_ms, later_ms] = std::minmax(source.expires_ms, cluster.expires_ms);
   if (!difference.text.empty() || later_ms - earlier_ms <= tolerance_ms) return difference;
   const auto when = [](std::uint64_t ms) { return ms == 0 ? "never" : "at " + std::to_string(ms); };

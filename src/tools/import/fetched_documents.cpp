@@ -29,7 +29,9 @@ std::uint32_t selected_at_source(const DatabaseChoice& choice, std::uint32_t sel
 }  // namespace
 
 bool FetchedDocuments::is_allowed(Link& server) {
-  return !is_lasting_refusal(KeyReader(server).read("", 0).error);
+  KeyReader reader(server);
+  reader.request_dump("");
+  return !is_lasting_refusal(reader.next().error);
 }
 
 FetchedDocuments::FetchedDocuments(Environment& environment, Links links, Destination& next,
@@ -115,7 +117,7 @@ void FetchedDocuments::fetch_first_changes() {
   if (database != 0) links_.queries.demand({"SELECT", std::to_string(database)});
   std::vector<Change*> documents = wanted;
   leave_other_types(documents);
-  for (const Change* change : documents) reader_.request({change->key});
+  for (const Change* change : documents) reader_.request_dump(change->key);
   for (Change* change : documents) {
     const std::string& error = change->fetched.emplace(reader_.next()).error;
     if (error.empty()) continue;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "base/integer.hpp"
 #include "kv/commands/stream/stream_arguments.hpp"
@@ -15,17 +16,21 @@ namespace {
 
 class PagedValue {
  public:
-  PagedValue(Link& server, const std::string& key, std::uint64_t now_ms)
-      : server_(server), key_(key), now_ms_(now_ms) {}
+  PagedValue(Link& server, const std::string& key, const QueueParts& parts)
+      : server_(server), key_(key), parts_(parts) {}
 
   void read(collection::List& list) {
-    for (;;) {
+    count_ = kFirstQueuePageCount;
+    for (std::uint64_t index = 0;;) {
       const Words elements = texts_in(page([&] {
-        return Words{"LRANGE", key_, std::to_string(list.count()),
-                     std::to_string(list.count() + count_ - 1)};
+        return Words{"LRANGE", key_, std::to_string(index), std::to_string(index + count_ - 1)};
       }));
       if (elements.empty()) return;
-      for (const std::string& element : elements) list.push_back(element);
+      index += elements.size();
+      for (const std::string& element : elements) {
+        list.push_back(element);
+        maybe_pass_on(list, element.size());
+      }
     }
   }
 
@@ -58,15 +63,25 @@ class PagedValue {
   }
 
   void read(collection::Stream& stream) {
+    count_ = kFirstQueuePageCount;
+    StreamId last;
+    std::uint64_t entries = 0;
     walk({"XRANGE", key_}, {"+", "COUNT"}, [&](StreamId id, const resp::Value& entry) {
       const Words fields = texts_in(item(entry, 1));
       if (fields.empty() || fields.size() % 2 != 0) fail();
       stream.append(id, std::vector<std::string_view>(fields.begin(), fields.end()));
+      last = id;
+      ++entries;
+      std::size_t bytes = 0;
+      for (const std::string& text : fields) bytes += text.size();
+      maybe_pass_on(stream, bytes);
     });
     const Fields about = Fields::of_pairs(server_.demand({"XINFO", "STREAM", key_}));
-    stream.last_id = std::max(stream.last_id, id_of(about.text("last-generated-id")));
-    stream.max_deleted_id = id_of(about.text("max-deleted-entry-id"));
-    stream.entries_added = about.number("entries-added");
+    stream.last_id = std::max(last, id_of(about.text("last-generated-id")));
+    // Servers before Redis 7 lack these two counters.
+    stream.entries_added = about.maybe_number("entries-added").value_or(entries);
+    if (const std::string id = about.text("max-deleted-entry-id"); !id.empty())
+      stream.max_deleted_id = id_of(id);
     for (const Fields& group : Fields::of_rows(server_.demand({"XINFO", "GROUPS", key_})))
       read_group(group, stream.groups[group.text("name")]);
   }
@@ -93,6 +108,20 @@ class PagedValue {
  private:
   using StreamId = collection::StreamId;
   static constexpr std::uint64_t kCountMax = 1024;
+  // Redis limits no reply, so the pages of a queue begin small, and then follow its elements' size.
+  static constexpr std::uint64_t kFirstQueuePageCount = 16;
+  static constexpr std::uint64_t kQueuePageBytes = 1 << 20;
+  static constexpr std::uint64_t kElementOverheadBytes = 32;
+
+  // Call this after each element that was added to `part`.
+  template <class Queue>
+  void maybe_pass_on(Queue& part, std::size_t element_bytes) {
+    page_bytes_ += element_bytes;
+    part_bytes_ += element_bytes + kElementOverheadBytes;
+    if (part_bytes_ < parts_.bytes) return;
+    parts_.take(kv::to_content(std::exchange(part, Queue())));
+    part_bytes_ = 0;
+  }
 
   void read_group(const Fields& about, collection::ConsumerGroup& group) {
     const std::string name = about.text("name");
@@ -102,7 +131,7 @@ class PagedValue {
       group.set_consumer({one.text("name"), ago(one.number("idle")), ago(one.number("inactive"))});
     walk({"XPENDING", key_, name}, {"+"}, [&](StreamId id, const resp::Value& entry) {
       const std::string consumer = text_in(item(entry, 1));
-      if (!group.find_consumer(consumer)) group.set_consumer({consumer, now_ms_, now_ms_});
+      if (!group.find_consumer(consumer)) group.set_consumer({consumer, ago(0), ago(0)});
       group.set_pending({id, consumer, ago(present(number_in(item(entry, 2)))),
                          present(number_in(item(entry, 3)))});
     });
@@ -111,6 +140,8 @@ class PagedValue {
   // Fetches one page. `command` must build a request for `count_` elements, and `count_` is halved
   // for as long as the server rejects the reply as too large.
   resp::Value page(const std::function<Words()>& command) {
+    if (const std::uint64_t bytes = std::exchange(page_bytes_, 0); bytes > kQueuePageBytes)
+      count_ = std::max<std::uint64_t>(count_ * kQueuePageBytes / bytes, 1);
     for (;; count_ /= 2) {
       const Words words = command();
       resp::Value reply = server_.call(words);
@@ -133,13 +164,14 @@ class PagedValue {
   }
 
   // Pages through XRANGE or XPENDING, and passes each entry to `take` in id order. Each request
-  // consists of `head`, the exclusive start id, `tail` and the page size.
+  // consists of `head`, the start id, `tail` and the page size. Redis 6.0 has no exclusive ranges.
   void walk(const Words& head, const Words& tail,
             const std::function<void(StreamId, const resp::Value&)>& take) {
     for (StreamId last; last != collection::kHighestId;) {
       const resp::Value entries = page([&] {
         Words words = head;
-        words.push_back("(" + std::to_string(last.ms) + "-" + std::to_string(last.seq));
+        const StreamId start = collection::id_after(last);
+        words.push_back(std::to_string(start.ms) + "-" + std::to_string(start.seq));
         words.insert(words.end(), tail.begin(), tail.end());
         words.push_back(std::to_string(count_));
         return words;
@@ -164,13 +196,18 @@ class PagedValue {
     return *value;
   }
   StreamId id_of(const std::string& text) const { return present(kv::parse_stream_id(text, 0)); }
-  std::uint64_t ago(std::uint64_t ms) const { return now_ms_ - std::min(ms, now_ms_); }
+  std::uint64_t ago(std::uint64_t ms) const {
+    const std::uint64_t now_ms = parts_.now_ms();
+    return now_ms - std::min(ms, now_ms);
+  }
   [[noreturn]] void fail() const { throw Failure(server_.name() + " has sent a malformed reply"); }
 
   Link& server_;
   const std::string& key_;
-  std::uint64_t now_ms_;
+  const QueueParts& parts_;
   std::uint64_t count_ = kCountMax;
+  std::uint64_t page_bytes_ = 0;  // of a queue's elements in the last page
+  std::uint64_t part_bytes_ = 0;
 };
 
 }  // namespace
@@ -181,13 +218,22 @@ bool is_too_large(const resp::Value& reply) {
          is_error(reply, resp::ErrorCode::kTooMuchMemory);
 }
 
-std::optional<std::string> dump_in_pages(Link& server, const std::string& key,
+std::optional<kv::Type> type_of_key(Link& server, const std::string& key) {
+  return kv::type_named(text_in(server.demand({"TYPE", key})));
+}
+
+kv::Content read_in_pages(Link& server, const std::string& key, kv::Type type,
+                          const QueueParts& parts) {
+  kv::Content content = kv::make_content(type);
+  kv::with_collection(content, [&](auto& value) { PagedValue(server, key, parts).read(value); });
+  return content;
+}
+
+std::optional<std::string> dump_in_pages(Link& server, const std::string& key, kv::Type type,
                                          std::uint64_t now_ms) {
-  const auto type = kv::type_named(text_in(server.demand({"TYPE", key})));
-  if (!type) return std::nullopt;
   if (type == kv::Type::kString) return kv::dump_string(text_in(server.demand({"GET", key})));
-  kv::Content content = kv::make_content(*type);
-  kv::with_collection(content, [&](auto& value) { PagedValue(server, key, now_ms).read(value); });
+  const kv::Content content = read_in_pages(
+      server, key, type, {.bytes = SIZE_MAX, .take = {}, .now_ms = [now_ms] { return now_ms; }});
   if (kv::is_void(content)) return std::nullopt;
   std::string body;
   kv::put_rdb_collection(content, body);

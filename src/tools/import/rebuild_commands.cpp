@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
-#include <ranges>
 #include <span>
 #include <stdexcept>
 #include <string_view>
@@ -15,6 +14,7 @@
 #include "kv/rdb/rdb_module.hpp"
 #include "kv/rdb/rdb_value.hpp"
 #include "resp/reply_writer.hpp"
+#include "tools/import/queue_digest.hpp"
 
 namespace holdfast::tools::importing {
 namespace {
@@ -120,38 +120,6 @@ void rebuild_group(std::string_view key, std::string_view name, const ConsumerGr
   });
 }
 
-// Returns the sorted ids that are pending in a group, but no longer in the stream.
-std::vector<StreamId> pending_without_entry(const Stream& stream) {
-  std::vector<StreamId> ids;
-  for (const auto& [name, group] : stream.groups) {
-    group.visit_pending(0, group.pending(), [&](const ConsumerGroup::Pending& pending) {
-      if (!stream.find_entry(pending.id)) ids.push_back(pending.id);
-    });
-  }
-  std::ranges::sort(ids);
-  ids.erase(std::ranges::unique(ids).begin(), ids.end());
-  return ids;
-}
-
-// Adds the entries, and a placeholder for each of the other ids.
-void put_entries(std::string_view key, const Stream& stream, std::span<const StreamId> others,
-                 std::string& out) {
-  const auto put_placeholder = [&] {
-    put_command({"XADD", key, text_of(others.front()), "x", "y"}, out);
-    others = others.subspan(1);
-  };
-  stream.visit(0, stream.count(), Direction::kForward, [&](const Stream::Entry& entry) {
-    while (!others.empty() && others.front() < entry.id) put_placeholder();
-    std::vector<std::string> words{"XADD", std::string(key), text_of(entry.id)};
-    entry.fields.visit([&](std::string_view name, std::string_view value) {
-      words.emplace_back(name);
-      words.emplace_back(value);
-    });
-    resp::write_request(words, out);
-  });
-  while (!others.empty()) put_placeholder();
-}
-
 void put_counters(std::string_view key, const Stream& stream, std::string& out) {
   put_command(
       {"XSETID", key, text_of(stream.last_id), "ENTRIESADDED", std::to_string(stream.entries_added),
@@ -159,43 +127,25 @@ void put_counters(std::string_view key, const Stream& stream, std::string& out) 
       out);
 }
 
-// XCLAIM can only make an entry pending that is in the stream. So each of the `missing` ones gets a
-// placeholder, which is removed afterwards.
-void rebuild_with_placeholders(std::string_view key, const Stream& stream,
-                               std::span<const StreamId> missing, std::string& out) {
-  const auto is_trimmed = [&](StreamId id) { return stream.count_below(id) == 0; };
-  const auto deleted =
-      std::ranges::subrange(std::ranges::partition_point(missing, is_trimmed), missing.end());
-  // XDEL raises the highest deleted id, which XSETID can't lower in these rare cases.
-  if (!deleted.empty() &&
-      (deleted.back() > stream.last_id || stream.max_deleted_id == StreamId())) {
+// Removing a placeholder after the first entry takes XDEL, which raises the highest deleted id.
+// Returns true in the rare cases in which XSETID can't lower that id again.
+bool needs_restore(const Stream& stream, std::span<const StreamId> pending) {
+  return std::ranges::any_of(pending, [&](StreamId id) {
+    return (id > stream.last_id || stream.max_deleted_id == StreamId()) &&
+           stream.count_below(id) > 0 && !stream.find_entry(id);
+  });
+}
+
+void rebuild(std::string_view key, const Stream& stream, std::string& out) {
+  std::vector<StreamId> pending = pending_ids_of(stream);
+  if (needs_restore(stream, pending)) {
     std::string value;
     kv::put_rdb_value(stream, value);
     return put_command({"RESTORE", key, "0", kv::with_footer(std::move(value))}, out);
   }
-  put_entries(key, stream, missing, out);
-  for (const auto& [name, group] : stream.groups) rebuild_group(key, name, group, out);
-  {
-    ElementCommands commands("XDEL", key, out);
-    for (const StreamId id : deleted) commands.add({text_of(id)});
-  }
-  put_command({"XTRIM", key, "MAXLEN", std::to_string(stream.count())}, out);
-  put_counters(key, stream, out);
-  // Newer servers have limited ENTRIESREAD to the number of entries that were added by then.
-  for (const auto& [name, group] : stream.groups)
-    put_group_position("SETID", key, name, group, out);
-}
-
-void rebuild(std::string_view key, const Stream& stream, std::string& out) {
-  const std::vector<StreamId> missing = pending_without_entry(stream);
-  if (!missing.empty()) return rebuild_with_placeholders(key, stream, missing, out);
-  put_entries(key, stream, {}, out);
-  if (stream.count() == 0) {  // XSETID needs a stream
-    const StreamId id = stream.last_id == StreamId() ? StreamId{0, 1} : stream.last_id;
-    put_command({"XADD", key, "MAXLEN", "0", text_of(id), "x", "y"}, out);
-  }
-  put_counters(key, stream, out);
-  for (const auto& [name, group] : stream.groups) rebuild_group(key, name, group, out);
+  StreamCommands commands(key, std::move(pending));
+  commands.put_entries(stream, out);
+  commands.finish(stream, out);
 }
 
 void rebuild(std::string_view key, const json::Document& document, std::string& out) {
@@ -251,21 +201,111 @@ void put_commands(const kv::Entry& entry, std::string& out) {
   put_expiry(entry.key(), entry.expires_ms(), out);
 }
 
-bool RebuildCommands::put(const kv::Pair& pair, bool is_of_feed, std::string& out) {
+std::vector<StreamId> pending_ids_of(const Stream& stream) {
+  std::vector<StreamId> ids;
+  for (const auto& [name, group] : stream.groups) {
+    group.visit_pending(0, group.pending(),
+                        [&](const ConsumerGroup::Pending& pending) { ids.push_back(pending.id); });
+  }
+  std::ranges::sort(ids);
+  ids.erase(std::ranges::unique(ids).begin(), ids.end());
+  return ids;
+}
+
+void StreamCommands::put_placeholder(std::string& out) {
+  const StreamId id = pending_[next_pending_++];
+  put_command({"XADD", key_, text_of(id), kPlaceholderFields[0], kPlaceholderFields[1]}, out);
+  has_placeholders_ = true;
+  if (entries_ > 0) deleted_.push_back(id);
+}
+
+void StreamCommands::put_entries(const Stream& part, std::string& out) {
+  part.visit(0, part.count(), Direction::kForward, [&](const Stream::Entry& entry) {
+    while (next_pending_ < pending_.size() && pending_[next_pending_] < entry.id)
+      put_placeholder(out);
+    if (next_pending_ < pending_.size() && pending_[next_pending_] == entry.id) ++next_pending_;
+    std::vector<std::string> words{"XADD", key_, text_of(entry.id)};
+    entry.fields.visit([&](std::string_view name, std::string_view value) {
+      words.emplace_back(name);
+      words.emplace_back(value);
+    });
+    resp::write_request(words, out);
+    ++entries_;
+  });
+}
+
+void StreamCommands::finish(const Stream& stream, std::string& out) {
+  while (next_pending_ < pending_.size()) put_placeholder(out);
+  if (!has_placeholders_) {
+    if (entries_ == 0) {  // XSETID needs a stream
+      const StreamId id = stream.last_id == StreamId() ? StreamId{0, 1} : stream.last_id;
+      put_command({"XADD", key_, "MAXLEN", "0", text_of(id), "x", "y"}, out);
+    }
+    put_counters(key_, stream, out);
+    for (const auto& [name, group] : stream.groups) rebuild_group(key_, name, group, out);
+    return;
+  }
+  for (const auto& [name, group] : stream.groups) rebuild_group(key_, name, group, out);
+  {
+    ElementCommands commands("XDEL", key_, out);
+    for (const StreamId id : deleted_) commands.add({text_of(id)});
+  }
+  put_command({"XTRIM", key_, "MAXLEN", std::to_string(entries_)}, out);
+  put_counters(key_, stream, out);
+  // Newer servers have limited ENTRIESREAD to the number of entries that were added by then.
+  for (const auto& [name, group] : stream.groups)
+    put_group_position("SETID", key_, name, group, out);
+}
+
+void RebuildCommands::add_piece(const kv::Pair& pair, bool continues_part) {
+  if (pair.piece == 0 || !continues_part) part_ = kv::make_content(pair.type);
+  if (!kv::add_piece(part_, pair.value))
+    throw std::runtime_error("the backup has a malformed value");
+}
+
+// A shorter stream is joined, because needs_restore() must see all of its entries. So is a stream
+// with a pending id above its last id, which no sequence of other commands can rebuild.
+void RebuildCommands::survey(std::uint32_t database, const kv::Pair& pair) {
+  constexpr std::uint64_t kJoinedBytesMax = 8 << 20;
+  if (pair.type != kv::Type::kStream || (pair.piece == 0 && pair.is_complete)) return;
+  add_piece(pair, true);
+  drop_elements(part_);
+  surveyed_bytes_ = (pair.piece == 0 ? 0 : surveyed_bytes_) + pair.value.size();
+  if (!pair.is_complete || surveyed_bytes_ <= kJoinedBytesMax) return;
+  const Stream& stream = *kv::find_in<Stream>(part_);
+  std::vector<StreamId> pending = pending_ids_of(stream);
+  if (pending.empty() || pending.back() <= stream.last_id)
+    long_streams_[{database, std::string(pair.key)}] = std::move(pending);
+}
+
+bool RebuildCommands::put(std::uint32_t database, const kv::Pair& pair, bool is_of_feed,
+                          std::string& out) {
   if (pair.type == kv::Type::kString) {
     put_set(pair.key, pair.value, pair.expires_ms, out);
     return true;
   }
-  const bool is_joined = kv::row_of(pair.type).makeup != kv::Makeup::kElements;
-  if (pair.piece == 0 && !is_of_feed) put_command({"DEL", pair.key}, out);
-  // The pieces of streams, documents and filters depend on earlier ones, so they are joined first.
-  if (pair.piece == 0 || !is_joined) part_ = kv::make_content(pair.type);
-  if (!kv::add_piece(part_, pair.value)) {
-    throw std::runtime_error("the backup has a malformed value");
+  if (pair.piece == 0) long_stream_.reset();
+  if (pair.piece == 0 && !is_of_feed) {
+    put_command({"DEL", pair.key}, out);
+    const auto found = pair.is_complete ? long_streams_.end()
+                                        : long_streams_.find({database, std::string(pair.key)});
+    if (found != long_streams_.end()) long_stream_.emplace(pair.key, found->second);
   }
-  if (is_joined && !pair.is_complete) return true;
-  if (is_of_feed) return put_stream_of_feed(pair.key, *kv::find_in<Stream>(part_), out);
-  put_part(pair.key, part_, out);
+  // The pieces of streams, documents and filters depend on earlier ones.
+  const bool is_joined = kv::row_of(pair.type).makeup != kv::Makeup::kElements;
+  add_piece(pair, is_joined);
+  if (long_stream_) {
+    const Stream& stream = *kv::find_in<Stream>(part_);
+    long_stream_->put_entries(stream, out);
+    if (pair.is_complete) long_stream_->finish(stream, out);
+    drop_elements(part_);
+  } else if (is_joined && !pair.is_complete) {
+    return true;
+  } else if (is_of_feed) {
+    return put_stream_of_feed(pair.key, *kv::find_in<Stream>(part_), out);
+  } else {
+    put_part(pair.key, part_, out);
+  }
   if (pair.is_complete) put_expiry(pair.key, pair.expires_ms, out);
   return true;
 }

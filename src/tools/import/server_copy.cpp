@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/rdb/dump.hpp"
 #include "tools/import/dumped_key.hpp"
 #include "tools/import/evidence.hpp"
 #include "tools/import/import.hpp"
 #include "tools/import/key_guard.hpp"
+#include "tools/import/paged_value.hpp"
 #include "tools/import/source.hpp"
 #include "tools/import/source_sizes.hpp"
 #include "tools/import/store_importer.hpp"
@@ -51,6 +53,40 @@ void copy_key(const std::string& name, const DumpedKey& key, Translator& transla
     throw Failure("the dump of " + in_quotes(name) + " has a wrong checksum");
 }
 
+// Copies a list or a stream part by part, as a snapshot's is. Returns false if the key has another
+// type.
+bool copy_queue(Environment& environment, Link& source, StoredKey key, Translator& translator) {
+  const std::optional<kv::Type> type = type_of_key(source, key.name);
+  if (!type || !is_queue(*type)) return false;
+  if (!translator.is_selected()) return true;
+  key.version = kv::kRdbVersion;
+  bool is_split = false;
+  const auto send = [&](const kv::Content& part) {
+    std::string bytes;
+    kv::put_rdb_collection(part, bytes);
+    translator.add_part(key, {bytes, bytes.size(), !is_split});
+  };
+  const auto send_part = [&](const kv::Content& part) {
+    is_split = true;
+    send(part);
+  };
+  const std::size_t part_bytes = part_bytes_for(*type, translator.part_bytes());
+  const kv::Content last = read_in_pages(
+      source, key.name, *type, {part_bytes, send_part, [&] { return environment.unix_ms(); }});
+  const auto* stream = kv::find_in<collection::Stream>(last);
+  if (stream != nullptr && (is_split || stream->weight() > part_bytes)) {
+    collection::Stream entries = stream->clone();
+    entries.groups = {};
+    if (entries.count() > 0) send_part(kv::to_content(std::move(entries)));
+    split_groups(*stream, part_bytes,
+                 [&](const collection::Stream& part) { send_part(kv::to_content(part.clone())); });
+  } else if (!kv::is_void(last)) {
+    send(last);
+  }
+  translator.end_key(key);
+  return true;
+}
+
 void copy_keys(Environment& environment, Link& source, const std::vector<std::uint32_t>& databases,
                Translator& translator) {
   KeyReader reader(source);
@@ -60,16 +96,18 @@ void copy_keys(Environment& environment, Link& source, const std::vector<std::ui
     translator.add_words({}, {"SELECT", std::to_string(database)});
     scan(source, database, [&](const Words& keys) {
       reader.request(keys);
-      Words large;
+      std::vector<StoredKey> large;
       for (const std::string& name : keys) {
         if (const DumpedKey key = reader.next(); key.is_too_large) {
-          large.push_back(name);
+          large.push_back({{.count = 1}, name, key.expires_ms});
         } else {
           copy_key(name, key, translator);
         }
       }
-      for (const std::string& name : large)
-        copy_key(name, reader.read(name, environment.unix_ms()), translator);
+      for (const StoredKey& key : large) {
+        if (!copy_queue(environment, source, key, translator))
+          copy_key(key.name, reader.read(key.name, environment.unix_ms()), translator);
+      }
       count += keys.size();
       if (line.is_due()) line.show("copying, " + std::to_string(count) + " keys so far");
     });

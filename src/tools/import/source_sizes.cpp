@@ -8,6 +8,7 @@
 
 #include "base/integer.hpp"
 #include "kv/store/key_tables.hpp"
+#include "tools/import/queue_digest.hpp"
 #include "tools/import/servers.hpp"
 #include "tools/import/source.hpp"
 
@@ -23,6 +24,10 @@ NeededRoom room_for_key(std::uint64_t key_bytes, bool expires, const ValueSize& 
   // The allocator rounds sizes up, and the leaves of collections are not full.
   const std::uint64_t memory = whole + value.bytes / 8;
   const std::uint64_t disk = kv::disk_bytes_of(key_bytes, value.bytes, value.record_bytes);
+  if (is_queue(value.type) && value.bytes > kv::kColdCollectionBytesMax) {
+    const std::uint64_t pinned = whole - value.bytes + memory_of_cold_parts(value.bytes);
+    return {memory + value.group_bytes, pinned + value.group_bytes, disk};
+  }
   return {memory, may_be_cold ? key + kColdEntryBytes : memory, disk};
 }
 
@@ -100,7 +105,8 @@ SourceSizes::SourceSizes(const Options& options)
     cold_rules_.push_back(kv::ColdRule::with_indexes(*options.indexes, database, kv::kRules));
 }
 
-// This follows kv::ColdRule, which needs the decoded value.
+// Whether the value may be cold as a whole. This follows kv::ColdRule, which needs the decoded
+// value.
 bool SourceSizes::may_be_cold(std::string_view key, const ValueSize& value) const {
   if (value.bytes < kv::kColdBytesMin) return false;
   if (value.type == kv::Type::kString) return true;

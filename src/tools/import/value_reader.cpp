@@ -39,6 +39,43 @@ std::uint64_t estimated_record_bytes(unsigned rdb_type, kv::Type type,
 
 }  // namespace
 
+void split_groups(const Stream& stream, std::size_t part_bytes,
+                  const std::function<void(const Stream&)>& take) {
+  constexpr std::size_t kRecordBytes = 64;  // upper bound for one consumer or pending entry
+  Stream part;
+  part.last_id = stream.last_id;
+  part.max_deleted_id = stream.max_deleted_id;
+  part.entries_added = stream.entries_added;
+  std::size_t size = 0;
+  for (const auto& named : stream.groups) {
+    const ConsumerGroup& group = named.second;
+    // Reserves space in `part` for one more consumer or pending entry. A full `part` is emitted and
+    // emptied first. Returns the group's copy in `part`, to which the caller adds the item.
+    const auto room_for = [&](std::string_view name) -> ConsumerGroup& {
+      if (size >= part_bytes) {
+        take(part);
+        part.groups = {};
+        size = 0;
+      }
+      size += kRecordBytes + name.size();
+      ConsumerGroup& copy = part.groups[named.first];
+      copy.last_delivered = group.last_delivered;
+      copy.entries_read = group.entries_read;
+      return copy;
+    };
+    room_for(named.first);
+    group.visit_consumers(0, group.consumers(), [&](const ConsumerGroup::Consumer& consumer) {
+      room_for(consumer.name).set_consumer(consumer);
+    });
+    group.visit_pending(0, group.pending(), [&](const ConsumerGroup::Pending& pending) {
+      ConsumerGroup& copy = room_for(pending.consumer);
+      copy.set_consumer(*group.find_consumer(pending.consumer));
+      copy.set_pending(pending);
+    });
+  }
+  take(part);
+}
+
 std::string_view RdbInput::fetch(std::uint64_t size) {
   if (size > kStringBytesMax) fail();
   forget_earlier_strings();
@@ -142,9 +179,11 @@ void ValueReader::read_collection(kv::RdbHead head) {
   }
   if (kv::holdfast_type_of(head.type) != kv::Type::kStream) return give_items(head, is_whole);
   const std::size_t item_bytes = bytes_.size();
+  const std::uint64_t rest_offset = in_.offset();
   if (kv::read_stream_rest(head.type, in_, nullptr).producers > 0) {
     outcome_.left_out = "the record of idempotent producers (IDMP)";
   }
+  outcome_.size.group_bytes = 2 * (in_.offset() - rest_offset);
   if (is_whole && !is_part_full()) return give_items(head, true);
   std::string rest = bytes_.substr(item_bytes);
   give_items(head, false);
@@ -198,6 +237,11 @@ void ValueReader::pass_array() {
   }
 }
 
+bool ValueReader::is_part_full() const {
+  const std::uint64_t size = std::max(bytes_.size(), unpacked_);
+  return take_ && size >= part_bytes_for(outcome_.size.type, part_bytes_);
+}
+
 void ValueReader::give(const std::string& head, bool is_whole) {
   if (!take_) return;
   bytes_.insert(0, head);
@@ -226,44 +270,12 @@ void ValueReader::give_items(const kv::RdbHead& head, bool is_whole) {
 }
 
 void ValueReader::give_groups(unsigned type) {
-  constexpr std::size_t kRecordBytes = 64;  // upper bound for one consumer or pending entry
   kv::RdbReader reader(bytes_, kAnyStringBytes);
   Stream rest;
   const std::uint64_t count = kv::read_stream_rest(type, reader, &rest).count;
   if (!reader.ok() || count != given_entries_ || rest.last_id < last_given_id_) in_.fail();
   bytes_ = {};
-  Stream part;
-  part.last_id = rest.last_id;
-  part.max_deleted_id = rest.max_deleted_id;
-  part.entries_added = rest.entries_added;
-  std::size_t size = 0;
-  for (const auto& named : rest.groups) {
-    const ConsumerGroup& group = named.second;
-    // Reserves space in `part` for one more consumer or pending entry. A full `part` is emitted and
-    // emptied first. Returns the group's copy in `part`, to which the caller adds the item.
-    const auto room_for = [&](std::string_view name) -> ConsumerGroup& {
-      if (size >= part_bytes_) {
-        give(part);
-        part.groups = {};
-        size = 0;
-      }
-      size += kRecordBytes + name.size();
-      ConsumerGroup& copy = part.groups[named.first];
-      copy.last_delivered = group.last_delivered;
-      copy.entries_read = group.entries_read;
-      return copy;
-    };
-    room_for(named.first);
-    group.visit_consumers(0, group.consumers(), [&](const ConsumerGroup::Consumer& consumer) {
-      room_for(consumer.name).set_consumer(consumer);
-    });
-    group.visit_pending(0, group.pending(), [&](const ConsumerGroup::Pending& pending) {
-      ConsumerGroup& copy = room_for(pending.consumer);
-      copy.set_consumer(*group.find_consumer(pending.consumer));
-      copy.set_pending(pending);
-    });
-  }
-  give(part);
+  split_groups(rest, part_bytes_, [this](const Stream& part) { give(part); });
 }
 
 void ValueReader::give(const Stream& part) {

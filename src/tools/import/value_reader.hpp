@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -46,7 +48,19 @@ struct ValueSize {
   std::uint64_t bytes = 0;             // an estimate of its contents in Holdfast
   std::uint64_t record_bytes = bytes;  // an estimate of its record in a cold file
   bool has_field_expiries = false;
+  std::uint64_t group_bytes = 0;  // an estimate of a stream's consumer groups, besides `bytes`
 };
+
+// The size at which a value is split, if the target asks for `part_bytes`. A target without IMPORT
+// APPEND asks for whole values, but RPUSH can join the parts of a list too.
+constexpr std::size_t part_bytes_for(kv::Type type, std::size_t part_bytes) {
+  return type == kv::Type::kList ? std::min<std::size_t>(part_bytes, 1 << 20) : part_bytes;
+}
+
+// Splits the counters and the consumer groups of `stream` into streams without entries, of about
+// `part_bytes` each, and passes them to `take`. They are the last parts of a split stream.
+void split_groups(const collection::Stream& stream, std::size_t part_bytes,
+                  const std::function<void(const collection::Stream&)>& take);
 
 // Finds the end of a value without decoding it, and splits a large one into parts, each of which is
 // a valid value itself. The target joins them; see IMPORT APPEND.
@@ -78,7 +92,7 @@ class ValueReader {
   void give_items(const kv::RdbHead& head, bool is_whole);
   void give_groups(unsigned type);
   void give(const collection::Stream& part);
-  bool is_part_full() const { return take_ && std::max(bytes_.size(), unpacked_) >= part_bytes_; }
+  bool is_part_full() const;
 
   RdbInput& in_;
   std::size_t part_bytes_;

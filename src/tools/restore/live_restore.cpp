@@ -98,7 +98,9 @@ class LiveRestore {
 
   void run(const StoreBackup& backup, const RestoreOptions& options, const RestoreSource& source) {
     std::vector<RestoreNeeds> needs;
-    while (needs.size() < targets_.size()) needs.emplace_back(backup.with_catalog().head.state);
+    const kv::Feeds feeds = backup.feeds();
+    while (needs.size() < targets_.size())
+      needs.emplace_back(backup.with_catalog().head.state, feeds);
     const MergedStore store(environment_, backup,
                             [&](std::uint32_t database, const kv::Pair& pair) {
                               needs[shards_.owner_of(pair.key, database)].add(database, pair);
@@ -109,7 +111,6 @@ class LiveRestore {
     catalog.indexes = backup.indexes();
     for (const auto& [name, defined] : catalog.indexes.all())
       needs.front().highest_database = std::max(needs.front().highest_database, name.first);
-    const kv::Feeds feeds = backup.feeds();
     if (is_restored(source)) {
       // An earlier run has committed already. Committing again just waits until all shards serve.
       home().commit(catalog.encoded());

@@ -9,10 +9,13 @@
 #include "health/facts.hpp"
 #include "tools/common/files.hpp"
 #include "tools/common/terminal.hpp"
+#include "tools/import/queue_digest.hpp"
+#include "tools/import/source_sizes.hpp"
 
 namespace holdfast::tools {
 
-RestoreNeeds::RestoreNeeds(const kv::StateHeader& backup) {
+RestoreNeeds::RestoreNeeds(const kv::StateHeader& backup, kv::Feeds feeds)
+    : feeds_(std::move(feeds)) {
   if (!indexes_.restore(backup.indexes)) indexes_ = {};
 }
 
@@ -21,7 +24,20 @@ void RestoreNeeds::count(std::uint32_t database, const kv::Entry& entry) {
   tiered_bytes += kv::disk_bytes_of(entry);
   kv::ColdRule& rule = cold_rules_[database];
   if (!rule.is_on) rule = kv::ColdRule::with_indexes(indexes_, database, kv::kRules);
-  if (rule.covers(entry)) coolable_bytes += kv::memory_beyond_stub(entry);
+  if (!is_long_ && rule.covers(entry)) coolable_bytes += kv::memory_beyond_stub(entry);
+}
+
+// A stream keeps its consumer groups, and the names of its fields, which later pieces need.
+void RestoreNeeds::count_and_drop_elements(bool may_be_cold) {
+  const std::uint64_t memory = kv::bytes_of(unfinished_);
+  const std::uint64_t weight = kv::weight_of(unfinished_);
+  const std::uint64_t record = kv::piece_bytes_of(unfinished_);
+  importing::drop_elements(unfinished_);
+  const std::uint64_t freed = memory - std::min(memory, kv::bytes_of(unfinished_));
+  const std::uint64_t stubs = importing::memory_of_cold_parts(weight - kv::weight_of(unfinished_));
+  memory_bytes += freed;
+  tiered_bytes += record - kv::piece_bytes_of(unfinished_);
+  if (may_be_cold) coolable_bytes += freed - std::min(freed, stubs);
 }
 
 void RestoreNeeds::add(std::uint32_t database, const kv::Pair& pair) {
@@ -34,9 +50,14 @@ void RestoreNeeds::add(std::uint32_t database, const kv::Pair& pair) {
   }
   if (pair.piece == 0) unfinished_ = kv::make_content(pair.type);
   if (!kv::add_piece(unfinished_, pair.value)) throw Damage("the backup has a malformed value");
-  if (pair.is_complete)
-    count(database,
-          *kv::EntryHandle(pair.key, std::exchange(unfinished_, kv::Content()), pair.expires_ms));
+  if (importing::is_queue(pair.type)) {
+    is_long_ |= kv::weight_of(unfinished_) > kv::kColdCollectionBytesMax;
+    if (is_long_) count_and_drop_elements(!feeds_.is_stream(database, pair.key));
+  }
+  if (!pair.is_complete) return;
+  count(database,
+        *kv::EntryHandle(pair.key, std::exchange(unfinished_, kv::Content()), pair.expires_ms));
+  is_long_ = false;
 }
 
 RestoreTarget::RestoreTarget(Cluster& cluster, SlotSet slots)
@@ -75,7 +96,7 @@ void RestoreTarget::check_limits(const RestoreNeeds& needs) {
 }
 
 // Each member needs disk space for twice the data: once in the log, and once in a snapshot. With
-// data tiering, a value that can be cold needs no memory, and is on the disk once.
+// data tiering, a value that can be cold needs little memory, and is on the disk once.
 void RestoreTarget::check_room(const RestoreNeeds& needs) {
   const bool is_tiered =
       Fields::of_pairs(demand({"CONFIG", "GET", "data-tiering"})).text("data-tiering") == "yes";

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "kv/shard_commands/restore_commands.hpp"
+#include "kv/store/feeds.hpp"
 #include "kv/store/snapshot_chunk.hpp"
 #include "kv/store/tiering.hpp"
 #include "tools/common/environment.hpp"
@@ -13,9 +14,10 @@ namespace holdfast::tools {
 // Adds up the memory, disk space and limits that one shard needs for its part of a backup.
 class RestoreNeeds {
  public:
-  explicit RestoreNeeds(const kv::StateHeader& backup);
+  RestoreNeeds(const kv::StateHeader& backup, kv::Feeds feeds);
 
-  // Builds each value in memory to measure it as a node would. Throws Damage if it is malformed.
+  // Builds each value in memory to measure it as a node would. A long list or stream is built one
+  // part at a time. Throws Damage if the value is malformed.
   void add(std::uint32_t database, const kv::Pair& pair);
 
   std::uint64_t memory_bytes = 0;
@@ -27,8 +29,11 @@ class RestoreNeeds {
 
  private:
   void count(std::uint32_t database, const kv::Entry& entry);
+  void count_and_drop_elements(bool may_be_cold);
 
   kv::Content unfinished_;
+  bool is_long_ = false;  // some elements of `unfinished_` were counted and dropped
+  kv::Feeds feeds_;
   kv::IndexDefinitions indexes_;
   std::map<std::uint32_t, kv::ColdRule> cold_rules_;  // by database
 };
