@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/integer.hpp"
+#include "kv/core/common_replies.hpp"
 #include "sim/recorder.hpp"
 
 namespace holdfast::sim {
@@ -189,6 +190,7 @@ std::optional<FeedClient::Keys> FeedClient::keys_at_leader() {
     key.revision =
         static_cast<std::uint64_t>(std::get<std::int64_t>(read({"REVISION", name}).value));
     const kv::Reply value = read({"GET", name});
+    if (value == kv::unreadable_value()) return std::nullopt;  // the leader must repair it first
     if (const auto* bulk = std::get_if<kv::Reply::Bulk>(&value.value)) {
       key.value = if_short(bulk->bytes.view());
     }

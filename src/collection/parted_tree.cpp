@@ -214,10 +214,16 @@ StreamId PartedTree<kOrder>::id_at(std::uint64_t index) const requires(kOrder ==
 template <Order kOrder>
 void PartedTree<kOrder>::replace(std::uint64_t index, const NewCell& cell) {
   pass({index, index + 1});
-  if (!has_parts() || !has_stub_at(index)) return Base::replace(Base::at(index), cell);
-  divide_stub(index + 1);
-  insert_at_stub(index, cell);
-  Base::cut(index + 1, index + 2);
+  if (has_parts() && has_stub_at(index)) {
+    divide_stub(index + 1);
+    insert_at_stub(index, cell);
+    Base::cut(index + 1, index + 2);
+    return;
+  }
+  const Cursor at = Base::at(index);
+  const bool may_have_own_leaf = (*at).blob != nullptr;
+  Base::replace(at, cell);
+  if (may_have_own_leaf) Base::merge(index);
 }
 
 template <Order kOrder>

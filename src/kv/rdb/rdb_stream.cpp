@@ -242,7 +242,7 @@ void put_rdb_value(const Stream& stream, std::string& out, bool has_short_length
   out += static_cast<char>(kStream2);
   put_rdb_length(put_items({.has_short_lengths = has_short_lengths}, stream, items), out);
   out += items;
-  put_stream_rest(stream, stream.count(), stream.count() == 0 ? StreamId() : stream.at(0).id, out);
+  put_stream_rest(stream, stream.count(), stream.count() == 0 ? StreamId() : stream.id_at(0), out);
 }
 
 bool has_disputed_string(const Stream& stream) {

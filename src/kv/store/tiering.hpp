@@ -29,9 +29,11 @@ inline std::uint64_t long_weight_of(const Entry& entry) {
   const std::uint64_t weight = collection::weight_before(entry.cells(), UINT64_MAX);
   return weight > collection::kLongWeight ? weight : 0;
 }
+// The stubs of a long list or stream take a byte of memory for this much weight.
+inline constexpr std::uint64_t kWeightPerStubByte = 640;
 // Estimates the memory that the stubs of so many cells take, equally on all replicas.
 constexpr std::uint64_t stub_memory_for(std::uint64_t weight) {
-  return 2048 + weight / 640;
+  return 2048 + weight / kWeightPerStubByte;
 }
 
 constexpr bool may_be_indexed(Type type) {

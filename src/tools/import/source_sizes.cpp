@@ -25,7 +25,7 @@ NeededRoom room_for_key(std::uint64_t key_bytes, bool expires, const ValueSize& 
   const std::uint64_t memory = whole + value.bytes / 8;
   const std::uint64_t disk = kv::disk_bytes_of(key_bytes, value.bytes, value.record_bytes);
   if (is_queue(value.type) && value.bytes > kv::kColdCollectionBytesMax) {
-    const std::uint64_t pinned = whole - value.bytes + memory_of_cold_parts(value.bytes);
+    const std::uint64_t pinned = whole - value.bytes + value.bytes / kv::kWeightPerStubByte;
     return {memory + value.group_bytes, pinned + value.group_bytes, disk};
   }
   return {memory, may_be_cold ? key + kColdEntryBytes : memory, disk};

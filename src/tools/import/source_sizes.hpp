@@ -11,12 +11,6 @@
 
 namespace holdfast::tools::importing {
 
-// With data tiering, a list or a stream of any length can be cold. Returns the memory that its
-// stubs take, if its elements have `bytes`.
-constexpr std::uint64_t memory_of_cold_parts(std::uint64_t bytes) {
-  return bytes / 640;
-}
-
 // The estimated room that some keys need at each node of the target.
 struct NeededRoom {
   std::uint64_t memory_bytes = 0;  // without data tiering

@@ -34,7 +34,7 @@ void RestoreNeeds::count_and_drop_elements(bool may_be_cold) {
   const std::uint64_t record = kv::piece_bytes_of(unfinished_);
   importing::drop_elements(unfinished_);
   const std::uint64_t freed = memory - std::min(memory, kv::bytes_of(unfinished_));
-  const std::uint64_t stubs = importing::memory_of_cold_parts(weight - kv::weight_of(unfinished_));
+  const std::uint64_t stubs = (weight - kv::weight_of(unfinished_)) / kv::kWeightPerStubByte;
   memory_bytes += freed;
   tiered_bytes += record - kv::piece_bytes_of(unfinished_);
   if (may_be_cold) coolable_bytes += freed - std::min(freed, stubs);

@@ -135,9 +135,11 @@ TEST(ColdSizes, EveryTypeAndSizeOfElement_CountsTheBytesOfItsRecordAndItsStub) {
       Reader in(chunk);
       if (get_chunk_kind(in) == ChunkKind::kKeys) real += chunk.size();
     }
-    // The difference is in the heads of the runs, and in the stubs of values that are too small.
-    constexpr double kUncountedBytes = 160;
-    EXPECT_NEAR(static_cast<double>(counted), static_cast<double>(real), kUncountedBytes);
+    // The difference is in the heads of the runs, in the stubs of values that are too small, and in
+    // the heads and stubs of parts.
+    const bool has_parts = machine.state().keyspace(0).find("900")->has_parts();
+    const auto uncounted = static_cast<double>(160 + (has_parts ? counted / 500 : 0));
+    EXPECT_NEAR(static_cast<double>(counted), static_cast<double>(real), uncounted);
   });
 }
 

@@ -128,7 +128,8 @@ TEST_P(RandomParts, FileIsEmptiedAndTieringEnds_NoValueChanges) {
   const std::uint64_t written = cold.storage.written_bytes;
   tidy(false);
   EXPECT_GT(cold.storage.written_bytes, written + written / 2);
-  run({{std::string(kConfigure), std::string(kTieringSetting), "no"}});
+  run({{std::string(kSetRoom), "1", "1000000000", "1000000000", "1", "1"},
+       {std::string(kConfigure), std::string(kTieringSetting), "no"}});
   for (int pass = 0; pass < 5; ++pass) tidy(true);
   EXPECT_EQ(cold.state().cold_totals(), ColdTotals());
 }
