@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "sim/backlog_client.hpp"
 #include "sim/feed_client.hpp"
 #include "sim/memory_client.hpp"
 #include "sim/queue_client.hpp"
@@ -53,6 +54,7 @@ class Clients {
   // These pointers refer to elements of clients_, or are null if the run has no such client.
   StaleReader* stale_reader_ = nullptr;
   FeedClient* feed_client_ = nullptr;
+  BacklogClient* backlog_client_ = nullptr;
   MemoryClient* memory_client_ = nullptr;
 };
 

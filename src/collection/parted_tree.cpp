@@ -118,8 +118,8 @@ Summary PartedTree<kOrder>::sum_of_range(const Node& node, CellRange range) {
 }
 
 template <Order kOrder>
-std::uint64_t PartedTree<kOrder>::digest_of(const Node* root, CellRange range) {
-  return sum_of_range(*root, range).digest;
+std::uint64_t PartedTree<kOrder>::digest_of(const Node* top, CellRange range) {
+  return sum_of_range(*top, range).digest;
 }
 
 // The digest of the last `cells` cells follows from that of the cells one position earlier.

@@ -107,7 +107,7 @@ class PartedTree : Tree<kOrder> {
   Stub::Cells describe() const;
 
   // Returns the digest that a tree with only these cells would have.
-  static std::uint64_t digest_of(const Node* root, CellRange range);
+  static std::uint64_t digest_of(const Node* top, CellRange range);
   // Searches `range` for `count` consecutive cells with this digest.
   std::optional<CellRange> find_run(CellRange range, std::uint64_t cells,
                                     std::uint64_t digest) const;
@@ -123,7 +123,7 @@ class PartedTree : Tree<kOrder> {
     std::size_t end = 0;
   };
 
-  explicit PartedTree(Ref<Node> root) : Base(std::move(root)) {}
+  explicit PartedTree(Ref<Node> node) : Base(std::move(node)) {}
 
   PassMeter* meter() const {
     PassMeter* const current = PassMeter::current();

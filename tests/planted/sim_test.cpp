@@ -260,6 +260,9 @@ constexpr auto kHuntsInTiering = std::to_array<Hunt>({
     {Bug("used-cold-file-deleted"), 100},
     {Bug("expected-cold-file-deleted"), 500},
     {Bug("backup-replaced-early"), 100},
+    {Bug("file-of-part-not-listed"), 100},
+    {Bug("part-read-without-undo"), 300},
+    {Bug("stub-reads-popped-cell"), 100},
 });
 
 INSTANTIATE_TEST_SUITE_P(Of, PlantedInTiering, testing::ValuesIn(kHuntsInTiering),

@@ -98,20 +98,34 @@ class TestFullDisks:
     def test_TrimsFillTheMemory_TheyAreRefusedAndDeletingKeysEndsTheTrouble(self, on_disks, nodes):
         cluster = on_disks(*[420] * nodes)
         histories = [f"chat:{number}" for number in range(600)]
+        messages = [word for number in range(50) for word in (number, "message " * 500)]
         client = cluster.leader().connect()
         for batch in in_batches(histories, 5):
-            client.must_all([("RPUSH", key, *["message " * 500] * 50) for key in batch])
+            client.must_all([("HSET", key, *messages) for key in batch])
         for node in cluster:
             keep_full(node)
-        replies = client.do_all([("LTRIM", key, 1, -1) for key in histories])
+        replies = client.do_all([("HDEL", key, 0) for key in histories])
         refusals = [reply for reply in replies if isinstance(reply, Error)]
-        assert replies[0] == "OK" and refusals and all(reply.startswith("MISCONF") for reply in refusals)
+        assert replies[0] == 1 and refusals and all(reply.startswith("MISCONF") for reply in refusals)
         cluster.kill()
         cluster.start()
         client = cluster.leader().connect()
-        assert client.must_all([("LLEN", key) for key in histories]) == [50 - (reply == "OK") for reply in replies]
+        assert client.must_all([("HLEN", key) for key in histories]) == [50 - (reply == 1) for reply in replies]
         client.must("DEL", *(key for number, key in enumerate(histories) if number % 8))
-        wait_until("writes are accepted", lambda: cluster[1].ask("RPUSH", histories[0], "new") == 50)
+        wait_until("writes are accepted", lambda: cluster[1].ask("HSET", histories[0], 0, "new") == 1)
+
+    @pytest.mark.parametrize("nodes", [1, 3])
+    def test_QueueHasFilledItsRoomAndOthersTheRest_WorkersDrainIt(self, on_disks, nodes):
+        cluster = on_disks(*[190] * nodes)
+        client, length = cluster.leader().connect(), 0
+        while not isinstance(reply := client.do("RPUSH", "queue", *(f"{length + n:1000}" for n in range(200))), Error):
+            length = reply
+        assert reply.startswith("OOM") and "disk" in reply and length * 1000 > 2 * figure(cluster[1], "maxmemory")
+        for node in cluster:
+            take_free_space(node)
+        for first in range(0, length, 200):
+            assert client.must("LPOP", "queue", 200) == [f"{first + n:1000}" for n in range(200)]
+        cluster[1].await_answer("RPUSH", "queue", "new")
 
     def test_MemoryIsAsFullAsCoolingLetsItBe_TheNodeStarts(self, on_disks):
         cluster = on_disks(700, options=["--memory-limit=400mb"])

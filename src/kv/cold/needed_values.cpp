@@ -149,10 +149,12 @@ PartNeeds warm_needed_values(const Command& command, Databases& databases, const
 
 bool may_pass_many_cells(const Command& command, const Keyspace& keyspace, Args args,
                          std::uint32_t rules) {
-  const bool is_of_sequences = command.group == &group::kList || command.group == &group::kStream;
-  if (!is_of_sequences || command.needs_cells == needs_no_cells ||
-      !keyspace.tables().cold_rule().has_parts)
-    return false;
+  // A command of lists that names its cells at all names at most two ranges.
+  const bool may_be_unbounded =
+      command.group == &group::kList
+          ? command.needs_cells == nullptr
+          : command.group == &group::kStream && command.needs_cells != needs_no_cells;
+  if (!may_be_unbounded || !keyspace.tables().cold_rule().has_parts) return false;
   bool is_unbounded = false;
   for_each_needed(command, keyspace, nullptr, args, [&](const Entry& entry, Use, std::size_t at) {
     is_unbounded |=
@@ -164,7 +166,7 @@ bool may_pass_many_cells(const Command& command, const Keyspace& keyspace, Args 
 void for_each_needed_value(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
                            Args args, EntryVisitor visit) {
   for_each_needed(command, keyspace, &feeds, args,
-                  [&](const Entry& entry, Use /*use*/, std::size_t /*at*/) { visit(entry); });
+                  [&](const Entry& entry, Use /*use*/, std::size_t at) { visit(entry, at); });
 }
 
 void for_each_needed_record(const Command& command, const Databases& databases,

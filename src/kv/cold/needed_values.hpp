@@ -43,9 +43,9 @@ PartNeeds warm_needed_values(const Command& command, Databases& databases, const
 bool may_pass_many_cells(const Command& command, const Keyspace& keyspace, Args args,
                          std::uint32_t rules);
 
-// Visits the entries that those functions would load if they are cold, without reading the disk. A
-// script is assumed to need all keys that it declares.
-using EntryVisitor = absl::FunctionRef<void(const Entry&)>;
+// Visits the entries that those functions would load if they are cold, with the positions of their
+// keys. It does not read the disk. A script is assumed to need all keys that it declares.
+using EntryVisitor = absl::FunctionRef<void(const Entry&, std::size_t at)>;
 void for_each_needed_value(const Command& command, const Keyspace& keyspace, const Feeds& feeds,
                            Args args, EntryVisitor visit);
 

@@ -192,7 +192,8 @@ TEST(Histories, EachAppendIsCooled_AByteIsWrittenFewTimes) {
     machine.cool();
   }
   EXPECT_LT(machine.storage.written_bytes, 10 * 2 * 3000 * 1000U);
-  EXPECT_LT(machine.state().keyspace(0).find("l")->parts().memory, 2 * stub_memory_for(3000 * 1000UL));
+  EXPECT_LT(machine.state().keyspace(0).find("l")->parts().memory,
+            2 * stub_memory_for(3000 * 1000UL));
 }
 
 TEST(Histories, IdleValueOfLessThanAMebibyte_EndsAsOneRecord) {
