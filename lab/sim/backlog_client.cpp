@@ -13,19 +13,19 @@ namespace holdfast::sim {
 namespace {
 
 using std::to_string;
-using Texts = std::vector<std::string>;
+using JobTexts = std::vector<std::string>;
 
 constexpr std::size_t kJobsMax = 250;
 constexpr std::size_t kJobsAtOnce = 20;
 // Each job is a pair of arguments: its id, and its text.
-constexpr const char* kPushScript = R"(
+constexpr const char* kPushJobsScript = R"(
   redis.pcall('xgroup', 'create', KEYS[2], 'group', 0, 'mkstream')
   for i = 1, #ARGV, 2 do
     redis.call('rpush', KEYS[1], ARGV[i + 1])
     redis.call('xadd', KEYS[2], ARGV[i], 'job', ARGV[i + 1])
   end
   return redis.call('llen', KEYS[1]))";
-constexpr const char* kPopScript = R"(
+constexpr const char* kPopJobsScript = R"(
   local jobs = {}
   for i = 1, ARGV[1] do jobs[i] = redis.call('lpop', KEYS[1]) end
   return jobs)";
@@ -34,19 +34,19 @@ std::string text_of_job(std::uint64_t job) {
   return to_string(job) + std::string(job * 7 % 30, 'j');
 }
 
-Texts as_elements(std::span<const std::uint64_t> jobs) {
-  Texts texts;
+JobTexts as_elements(std::span<const std::uint64_t> jobs) {
+  JobTexts texts;
   for (const std::uint64_t job : jobs) texts.push_back(text_of_job(job));
   return texts;
 }
 
-Texts as_entries(std::span<const std::uint64_t> jobs, Texts texts = {}) {
+JobTexts as_entries(std::span<const std::uint64_t> jobs, JobTexts texts = {}) {
   for (const std::uint64_t job : jobs)
     texts.insert(texts.end(), {to_string(job) + "-0", "job", text_of_job(job)});
   return texts;
 }
 
-void flatten(const resp::Value& value, Texts& texts) {
+void flatten(const resp::Value& value, JobTexts& texts) {
   if (const auto* array = std::get_if<resp::Value::Array>(&value.value)) {
     for (const resp::Value& item : array->items) flatten(item, texts);
   } else if (const auto* bulk = std::get_if<resp::Value::Bulk>(&value.value)) {
@@ -65,8 +65,9 @@ std::span<const std::uint64_t> some_of(std::span<const std::uint64_t> jobs, std:
 }  // namespace
 
 BacklogClient::Request BacklogClient::push() {
-  Words words{"EVAL", kPushScript, "2", list(), stream()};
-  for (std::uint64_t left = rng_.between(1, 2 * kJobsAtOnce); left > 0; --left) {
+  Words words{"EVAL", kPushJobsScript, "2", list(), stream()};
+  for (std::uint64_t left = rng_.between(1, listed_.empty() ? kJobsMax : 2 * kJobsAtOnce); left > 0;
+       --left) {
     listed_.push_back(++last_job_);
     streamed_.push_back(last_job_);
     words.insert(words.end(), {to_string(last_job_), text_of_job(last_job_)});
@@ -77,7 +78,7 @@ BacklogClient::Request BacklogClient::push() {
 BacklogClient::Request BacklogClient::pop(std::size_t count, bool by_script) {
   const auto jobs = some_of(listed_, 0, count);
   Request request{{"LPOP", list(), to_string(count)}, as_elements(jobs)};
-  if (by_script) request.words = {"EVAL", kPopScript, "1", list(), to_string(jobs.size())};
+  if (by_script) request.words = {"EVAL", kPopJobsScript, "1", list(), to_string(jobs.size())};
   listed_.erase(listed_.begin(), listed_.begin() + std::ssize(jobs));
   return request;
 }
@@ -148,6 +149,7 @@ void BacklogClient::begin() {
     request_ = rng_.below(shorter + longer) < listed_.size() ? use_list() : use_stream();
   }
   ++requests_;
+  may_be_executed_ = false;
   send();
 }
 
@@ -159,29 +161,39 @@ void BacklogClient::send() {
   } else if (request_.writes) {
     words.insert(words.begin(), {"ONCE", to_string(*session_), number, "ACK", number});
   }
-  later(std::chrono::seconds(2), [this] { answered(std::nullopt); });
-  const Endpoint to = world_.any_node(rng_);
-  call_.emplace(*to.cluster, to.node, std::move(words),
-                [this](const std::optional<resp::Value>& reply) { answered(reply); });
+  later(std::chrono::seconds(1), [this] { answered(std::nullopt); });
+  if (!conversation_ || !conversation_->is_open())
+    conversation_.emplace(world_.any_node(rng_), client_);
+  conversation_->ask({std::move(words)},
+                     [this](const std::optional<resp::Value>& reply) { answered(reply); });
 }
 
 void BacklogClient::answered(const std::optional<resp::Value>& reply) {
-  const Duration pause = rng_.between(Duration(0), std::chrono::milliseconds(50));
   const std::string* error = reply ? error_text(*reply) : nullptr;
-  const bool repeats =
-      !session_ || !reply ||
-      (error != nullptr && (is_unknown_error(*error) || is_temporary_error(*error)));
-  if (!session_ && reply && error == nullptr) session_ = std::get<std::int64_t>(reply->value);
-  if (!repeats && error == nullptr) check(request_, *reply);
-  if (!repeats && error != nullptr) {
-    world_.counters().add("backlogs: given up after " + error->substr(0, error->find(' ')));
-    ++round_;
-    listed_ = streamed_ = {};
+  const bool has_failed = !reply || error != nullptr;
+  const bool is_unknown = !reply || (error != nullptr && is_unknown_error(*error));
+  if (!session_) {
+    if (!has_failed) session_ = std::get<std::int64_t>(reply->value);
+  } else if (!has_failed) {
+    check(std::exchange(request_, {}), *reply);
+  } else if (is_unknown) {
+    may_be_executed_ = true;
+  } else if (error->starts_with("NOSESSION") && !may_be_executed_) {
     session_.reset();
+  } else if (!is_temporary_error(*error)) {
+    give_up(*error);
   }
-  call_.reset();
-  if (!repeats) request_ = {};
-  later(pause, [this, repeats] { repeats ? send() : begin(); });
+  if (has_failed || rng_.chance(0.1)) conversation_.reset();
+  const Duration pause_max = std::chrono::milliseconds(has_failed ? 100 : 20);
+  later(rng_.between(Duration(0), pause_max), [this] { is_idle() ? begin() : send(); });
+}
+
+void BacklogClient::give_up(const std::string& error) {
+  world_.counters().add("backlogs: given up after " + error.substr(0, error.find(' ')));
+  ++round_;
+  listed_ = streamed_ = {};
+  request_ = {};
+  session_.reset();
 }
 
 void BacklogClient::check(const Request& request, const resp::Value& reply) const {

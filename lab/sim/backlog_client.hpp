@@ -1,5 +1,7 @@
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -7,7 +9,7 @@
 #include <vector>
 
 #include "sim/client.hpp"
-#include "sim/command_call.hpp"
+#include "sim/conversation.hpp"
 #include "sim/world.hpp"
 
 namespace holdfast::sim {
@@ -18,7 +20,8 @@ namespace holdfast::sim {
 // begins a new round with new keys.
 class BacklogClient final : public Client {
  public:
-  BacklogClient(World& world, Rng rng) : world_(world), rng_(rng) {
+  BacklogClient(World& world, std::uint64_t client, Rng rng)
+      : world_(world), client_(client), rng_(rng) {
     world.moves().keep_moving(list());
   }
 
@@ -38,8 +41,8 @@ class BacklogClient final : public Client {
     bool writes = true;
   };
 
-  std::string list() const { return "{backlog}list" + std::to_string(round_); }
-  std::string stream() const { return "{backlog}stream" + std::to_string(round_); }
+  std::string list() const { return fmt::format("{{backlog{}}}list{}", client_, round_); }
+  std::string stream() const { return fmt::format("{{backlog{}}}stream{}", client_, round_); }
 
   // These functions change the model as their request will change the keys.
   Request push();
@@ -50,10 +53,12 @@ class BacklogClient final : public Client {
   void begin();
   void send();
   void answered(const std::optional<resp::Value>& reply);
+  void give_up(const std::string& error);
   void check(const Request& request, const resp::Value& reply) const;
   void later(Duration time, std::function<void()> then);
 
   World& world_;
+  std::uint64_t client_;
   Rng rng_;
   std::uint64_t round_ = 0;
   std::uint64_t last_job_ = 0;
@@ -63,8 +68,9 @@ class BacklogClient final : public Client {
   Request request_;              // the one in progress; it has no words if there is none
   std::optional<std::int64_t> session_;
   std::uint64_t requests_ = 0;
+  bool may_be_executed_ = false;  // an earlier attempt had an unknown outcome
   bool is_stopped_ = false;
-  std::optional<CommandCall> call_;
+  std::optional<Conversation> conversation_;
   Timers timers_{world_.events()};
 };
 

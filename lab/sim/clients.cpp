@@ -102,7 +102,8 @@ void Clients::add_special_clients(Rng& rng) {
   if (plan_.has_feed) feed_client_ = add<FeedClient>(world_, ++number, rng.fork());
   if (plan_.has_caches) add<CacheClient>(world_, ++number, rng.fork());
   if (plan_.has_low_limits) add<RefusedClient>(world_, ++number, rng.fork());
-  if (plan_.has_backlog) backlog_client_ = add<BacklogClient>(world_, rng.fork());
+  for (std::size_t i = 0; i < plan_.backlog_clients; ++i)
+    backlog_clients_.push_back(add<BacklogClient>(world_, ++number, rng.fork()));
 }
 
 void Clients::run() {
@@ -141,7 +142,7 @@ void Clients::check_data() {
   check_accounts(world_);
   if (memory_client_ != nullptr) memory_client_->check_limit();
   if (feed_client_ != nullptr) feed_client_->check_copy();
-  if (backlog_client_ != nullptr) backlog_client_->check_contents();
+  for (BacklogClient* client : backlog_clients_) client->check_contents();
   for (const auto& [exactly_once, jobs] : jobs_) {
     if (jobs.put() == 0) continue;
     jobs.check(texts_of(world_.insist({"LRANGE", QueueClient::key(exactly_once), "0", "-1"})),

@@ -54,7 +54,7 @@ class Clients {
   // These pointers refer to elements of clients_, or are null if the run has no such client.
   StaleReader* stale_reader_ = nullptr;
   FeedClient* feed_client_ = nullptr;
-  BacklogClient* backlog_client_ = nullptr;
+  std::vector<BacklogClient*> backlog_clients_;
   MemoryClient* memory_client_ = nullptr;
 };
 

@@ -453,7 +453,7 @@ void Plan::use_tiering() {
       .tidy_interval = rng.between(std::chrono::milliseconds(50), std::chrono::seconds(1)),
       .scanned_bytes = rng.between(100, 50'000),
       .reserve_bytes_max = 64 << 10};
-  has_backlog = !has_small_memory && !has_low_limits && Rng(seed ^ 0x4261636b).chance(0.5);
+  if (!has_small_memory && !has_low_limits) backlog_clients = Rng(seed ^ 0x4261636b).below(3);
   replica.tiering.ahead_bytes = Rng(seed ^ 0x4168656164).between(100, 8'000);
   // A tiny limit makes nodes cool values while they load a snapshot or a backup.
   if (Rng loading(seed ^ 0x4c6f6164); loading.chance(0.4))

@@ -143,10 +143,10 @@ struct Plan {
   std::size_t pipeliners = 2;
   std::size_t queue_clients = 0;    // see QueueClient
   std::size_t message_clients = 0;  // see MessageClient
+  std::size_t backlog_clients = 0;  // see BacklogClient
   bool has_low_limits = false;      // see RefusedClient
   bool has_feed = false;            // see FeedClient
   bool has_caches = false;          // see CacheClient
-  bool has_backlog = false;         // see BacklogClient
   bool has_drift = false;           // see SettingsDrift
   bool has_small_memory = false;    // see MemoryClient, which replaces all other clients
   bool has_fragments = false;       // the nodes move their data in memory every second

@@ -70,11 +70,14 @@ void read_parts_ahead(const Entry& entry, const CellNeeds& needs, LoadedValues& 
   if (needs.ranges.empty()) return;
   const CellNeeds::Range& range = needs.ranges.back();
   const PartStub* first = nullptr;
-  const auto take_first = [&](const PartStub& part, CellRange /*cells*/) {
+  bool stays_in_part = false;
+  const auto take_first = [&](const PartStub& part, CellRange cells) {
     first = &part;
+    stays_in_part = cells.begin <= range.cells.begin && range.cells.end <= cells.end;
     return false;
   };
   for_each_part(entry.cells(), range.cells, take_first, range.direction);
+  if (stays_in_part && loaded.was_used_in_turn(first->record().place)) return;
   const std::uint64_t weight = entry.value_weight() / needs.count * range.cells.size();
   const bool consumes = range.reader == CellNeeds::Reader::kConsumer &&
                         (first == nullptr || 4 * weight >= loaded.part_weight());

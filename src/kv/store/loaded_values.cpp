@@ -118,6 +118,11 @@ bool LoadedValues::is_followed(const ColdPlace& place) const {
   return found != by_record_.end() && (found->second->used_in_turn != 0 || found->second->is_ahead);
 }
 
+bool LoadedValues::was_used_in_turn(const ColdPlace& place) const {
+  const auto found = by_record_.find(id_of(place));
+  return found != by_record_.end() && found->second->used_in_turn == turn_;
+}
+
 std::uint64_t LoadedValues::window_for(std::uint64_t weight) const {
   return std::min(limits_.ahead_bytes,
                   3 * limits_.part_weight + 2 * (weight + parts_.bytes_in_turn));

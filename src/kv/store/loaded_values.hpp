@@ -90,6 +90,7 @@ class LoadedValues {
   void read_ahead(const PartStub& part, const PartStub* before, bool is_urgent);
   // Whether the record has a copy that was used, or read ahead.
   bool is_followed(const ColdPlace& place) const;
+  bool was_used_in_turn(const ColdPlace& place) const;
   // Returns how far to read ahead of a command that needs cells of this weight. The window grows
   // with the parts that this turn has used.
   std::uint64_t window_for(std::uint64_t weight) const;

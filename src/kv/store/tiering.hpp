@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -74,8 +75,11 @@ struct ColdRule {
   std::uint64_t warmed_weight(const Entry& entry) const {
     constexpr std::uint64_t kSmallPart = collection::kPartWeight / kSmallPartDivisor;
     if (!is_on) return 0;
+    if (allows_parts(entry)) {
+      const std::uint64_t weight = entry.value_weight();
+      return weight < kColdBytesMin ? 0 : std::min(weight, kSmallPart);
+    }
     const ValueSize size = entry.value_size();
-    if (size.weight >= kSmallPart && allows_parts(entry)) return kSmallPart;
     return covers(entry, size) ? size.weight : 0;
   }
   // Whether the value may be cold and is large enough to be worth it. The replicated memory limit

@@ -89,14 +89,20 @@ bool CoolingPlanner::wants_any_values() const {
 }
 
 // The middles of long values go before the memory is short, because each snapshot would write them.
+// Once they have begun to go, the backlog is likely to grow further, so even less of it stays.
+bool CoolingPlanner::wants_middles() const {
+  constexpr std::uint64_t kGrowingMiddlesMax = 4 << 20;
+  const std::uint64_t kept =
+      std::min(limits_.maxmemory / 8, middles_grow_until_ ? kGrowingMiddlesMax : UINT64_MAX);
+  return limits_.maxmemory != 0 && middle_weight_ > kept + cooling_.bytes_under_way;
+}
+
 bool CoolingPlanner::wants_cooling() const {
   if (is_braked_) return false;
   if (!cooling_.batch.items.empty()) return true;
   if (wants_any_values())
     return machine_.cooler().has_candidates() || machine_.cooler().has_middles();
-  return limits_.maxmemory != 0 &&
-         middle_weight_ > limits_.maxmemory / 8 + cooling_.bytes_under_way &&
-         machine_.cooler().has_middles();
+  return wants_middles() && machine_.cooler().has_middles();
 }
 
 bool CoolingPlanner::may_warm() const {
@@ -116,6 +122,8 @@ void CoolingPlanner::step(Instant now, const Situation& situation) {
   const kv::ColdTotals totals = machine_.cold_totals();
   has_cold_values_ = loaded_ != nullptr && totals.keys > 0;
   middle_weight_ = totals.middle_weight;
+  if (middles_grow_until_ && now > *middles_grow_until_) middles_grow_until_.reset();
+  if (wants_middles()) middles_grow_until_ = now + std::chrono::minutes(1);
   // A batch is tried again after one interval if memory is still short, and fails again then.
   if (cooling_.batches_under_way == 0 && !wants_cooling() &&
       now > failed_at_ + config_.tiering.tidy_interval)

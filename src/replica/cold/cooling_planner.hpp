@@ -115,6 +115,7 @@ class CoolingPlanner {
   std::uint64_t batch_bytes() const;
   std::uint64_t part_weight() const;
   bool wants_any_values() const;
+  bool wants_middles() const;
   bool wants_cooling() const;
   bool may_warm() const;
   static bool may_step(const Pass& pass);
@@ -136,6 +137,7 @@ class CoolingPlanner {
   std::optional<std::uint64_t> turn_memory_max_;  // only while the heap is above maxmemory
   std::uint64_t frequent_share_ = 0;              // see limit_loaded_values()
   std::uint64_t middle_weight_ = 0;               // see kv::ColdTotals
+  std::optional<Instant> middles_grow_until_;     // see wants_middles()
   std::uint64_t lookups_ = 0;
   Situation situation_;
   Pass cooling_;

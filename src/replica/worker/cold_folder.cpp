@@ -177,6 +177,10 @@ std::expected<std::vector<kv::ColdPlace>, std::string> ColdFolder::append(
   }
   const auto& file = files_.at(*appended_);
   std::string bytes = file->bytes == 0 ? storage::cold_header(file->id()) : std::string();
+  std::size_t all_bytes = bytes.size();
+  for (const std::string_view record : records)
+    all_bytes += storage::kColdRecordHeadBytes + record.size();
+  bytes.reserve(all_bytes);
   places.reserve(records.size());
   for (const std::string_view record : records) {
     places.emplace_back(file, static_cast<std::uint32_t>(file->bytes + bytes.size()),
