@@ -38,8 +38,8 @@ void PassMeter::pass(CellRange cells, std::uint64_t count, std::uint64_t weight)
 }
 
 bool PassMeter::remember(std::uint64_t part) {
-  if (std::ranges::contains(recent_, part)) return true;
-  recent_[next_recent_++ % recent_.size()] = part;
+  if (std::ranges::contains(recent_, value_id_ + part)) return true;
+  recent_[next_recent_++ % recent_.size()] = value_id_ + part;
   return false;
 }
 

@@ -21,12 +21,15 @@ class PassMeter {
   struct LimitReached {};
 
   // While such an object exists, the trees on this thread report to the meter. They throw
-  // LimitReached when its work exceeds `work_max`.
+  // LimitReached when its work exceeds `work_max`. `value_id` tells their parts from those of the
+  // values in other scopes.
   class Scope {
    public:
-    Scope(PassMeter& meter, std::uint64_t work_max) : outer_(std::exchange(current_, &meter)) {
+    Scope(PassMeter& meter, std::uint64_t work_max, std::uint64_t value_id = 0)
+        : outer_(std::exchange(current_, &meter)) {
       meter.work_ = 0;
       meter.work_max_ = work_max;
+      meter.value_id_ = value_id;
     }
     ~Scope() { current_ = outer_; }
     Scope(const Scope&) = delete;
@@ -51,7 +54,8 @@ class PassMeter {
   static inline thread_local constinit PassMeter* current_ = nullptr;
   std::uint64_t work_ = 0;
   std::uint64_t work_max_ = 0;
-  std::array<std::uint64_t, 8> recent_{};  // the part 0 is free anyway
+  std::uint64_t value_id_ = 0;
+  std::array<std::uint64_t, 8> recent_{};  // each is a part's number plus its value's id
   std::size_t next_recent_ = 0;
 };
 

@@ -66,7 +66,7 @@ def test_DamagedValue_IsCountedByAMetric(start):
 
 def test_ValuesThatCannotBeColdFillTheMemory_TheDoctorWarns(start):
     node = start(*SMALL)
-    fill(node, lambda number: ("RPUSH", "list", value_of(number)))
+    fill(node, lambda number: ("SADD", "set", value_of(number)))
     assert "values that can't be cold" in wait_until("the problem", lambda: memory_problem(node))["text"]
 
 

@@ -161,16 +161,17 @@ def test_FewCollectionsNearOneMebibyteAmongManyKeys_TheDoctorWarnsBeforeTheyPass
     cluster = start(1, *SMALL)
     client = cluster[1].connect()
     client.must("MSET", *(word for number in range(20_000) for word in (number, "v")))
-    lists = [f"list{number}" for number in range(25)]
-    for key in lists:
+    sets = [f"set{number}" for number in range(25)]
+    members = [f"{number:10000}" for number in range(90)]
+    for key in sets:
         client.must("SETRANGE", f"string of {key}", 900_000, "x")
-        client.must("RPUSH", key, *["x" * 10_000] * 50)
+        client.must("SADD", key, *members[:50])
     assert "large_collections" not in checks(cluster)
-    for key in lists:
-        client.must("RPUSH", key, *["x" * 10_000] * 40)
+    for key in sets:
+        client.must("SADD", key, *members[50:])
     await_problem(cluster, "large_collections", "close to 1 MiB", "node 1")
     assert "memory" not in checks(cluster)
     expect_on_page(cluster[1], "close to 1 MiB", "left of")
-    for key in lists:
-        client.must("LTRIM", key, 0, 9)
+    for key in sets:
+        client.must("SREM", key, *members[10:])
     assert "large_collections" not in checks(cluster)

@@ -217,9 +217,9 @@ class Room:
         store.new_shard(2, 1, "--maxmemory=4mb").start()
         store.join("--no-rebalance")
         with store[1][1].connect() as client:
-            client.must_all([("RPUSH", "{list}", text(100_000)) for _ in range(50)])
+            client.must_all([("SADD", "{set}", text(100_000)) for _ in range(50)])
         fill(store[1][1], 300, 20_000, "{cold}")
-        assert "the maxmemory of its node 1" in refusal_of(store, "move", key_slot(b"list"), "--to=2")
+        assert "the maxmemory of its node 1" in refusal_of(store, "move", key_slot(b"set"), "--to=2")
         store.move(key_slot(b"cold"), 2)
         assert "shard 2 does not fit" in str(store[1][1].ask("CONFIG", "SET", "data-tiering", "no"))
 

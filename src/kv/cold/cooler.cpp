@@ -136,16 +136,22 @@ void Cooler::collect_middles(std::uint64_t bytes, CoolingBatch& batch) {
     if (std::as_const(databases_)[number].tables().long_keys().empty()) continue;
     Keyspace& keyspace = databases_[number];
     ColdRule::Names& keys = keyspace.stored().tables().long_keys();
+    Middles& last = middles_[number];
     while (!keys.empty() && batch.bytes < bytes) {
-      auto key = keys.upper_bound(last_middle_);
+      auto key = last.next_cell == 0 ? keys.upper_bound(last.key) : keys.lower_bound(last.key);
       if (key == keys.end()) key = keys.begin();
-      last_middle_ = *key;
+      const std::uint64_t begin = *key == last.key ? last.next_cell : 0;
+      last = {*key, 0};
       const Entry* entry = keyspace.tables().find(*key);
-      const std::size_t items = batch.items.size();
       if (entry != nullptr &&
-          cold_totals_of(*entry, keyspace.tables().cold_rule()).middle_weight > 0)
-        collect_runs(keyspace, *entry, 0, RunChoice::Kind::kMiddle, bytes, batch);
-      if (batch.items.size() == items) keys.erase(key);
+          cold_totals_of(*entry, keyspace.tables().cold_rule()).middle_weight > 0) {
+        const std::size_t items = batch.items.size();
+        last.next_cell =
+            collect_runs(keyspace, *entry, begin, RunChoice::Kind::kMiddle, bytes, batch);
+        if (last.next_cell != 0) return;
+        if (batch.items.size() > items) continue;
+      }
+      keys.erase(key);
     }
   }
 }

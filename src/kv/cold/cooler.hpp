@@ -5,6 +5,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <string>
 
 #include "kv/cold/cooling_batch.hpp"
@@ -69,6 +70,11 @@ class Cooler {
     std::uint64_t next_cell = 0;
     std::string key = {};
   };
+  // The long keys take turns. Unless `next_cell` is zero, the last one goes on there.
+  struct Middles {
+    std::string key;
+    std::uint64_t next_cell = 0;
+  };
   // Returns whether the batch is full. It begins at `next_cell`, and sets that to go on later.
   using Visit = absl::FunctionRef<bool(Keyspace&, std::uint16_t slot, const EntryHandle&,
                                        std::uint64_t& next_cell)>;
@@ -87,8 +93,8 @@ class Cooler {
   Cursor unused_;
   Cursor arrived_;
   Cursor misplaced_;
-  std::string last_middle_;  // the long keys take turns
-  bool collapses_ = false;   // should_collapse() at the last step
+  std::map<std::uint32_t, Middles> middles_;  // by database
+  bool collapses_ = false;                    // should_collapse() at the last step
   std::uint64_t part_weight_ = collection::kPartWeight;
   boost::unordered_flat_set<const collection::Node*> under_way_;  // the nodes of the PartRuns
 };

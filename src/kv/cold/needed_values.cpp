@@ -45,6 +45,20 @@ void for_each_needed(const Command& command, const Keyspace& keyspace, const Fee
   for_each_key(command.keys, args, visit_key);
 }
 
+// Returns what a stream counts for the LoadLimit. If it may be cold as a whole, its groups come
+// into memory, and its entries must be read once. Only the loaded value tells how large the groups
+// are.
+std::uint64_t loaded_weight_of_stream(const Entry& entry) {
+  constexpr std::uint64_t kReadDivisor = 32;
+  const auto& stream = *find_in<collection::Stream>(entry.content());
+  const std::uint64_t weight = stream.weight();
+  if (weight > kColdCollectionBytesMax) return kSmallPartWeight;
+  const std::uint64_t groups = weight - stream.weight_of_entries();
+  return weight < kColdBytesMin
+             ? 0
+             : std::min(weight, kSmallPartWeight + groups + weight / kReadDivisor);
+}
+
 // Prepares the values of one command.
 class Preparation {
  public:
@@ -61,22 +75,26 @@ class Preparation {
           LoadLimit::count(keyspace, *entry);
       });
     }
-    for_each_needed(command_, keyspace, feeds_, args_,
-                    [&](const Entry& entry, Use use, std::size_t at) {
-                      LoadLimit::count(keyspace, entry, command_.is_write());
-                      Allowance::note_use(keyspace, entry);
-                      databases_.count_lookup();
-                      const bool ignores_value = command_.has(flag::kIgnoresValues);
-                      if (entry.is_cold())
-                        load(keyspace, entry, traits_of(use).writes && !ignores_value);
-                      if (entry.has_parts() && !ignores_value) find_parts(entry, at);
-                      if (ignores_value && entry.type() == Type::kStream)
-                        maybe_warm_for_feed(keyspace, entry);
-                    });
+    for_each_needed(
+        command_, keyspace, feeds_, args_,
+        [&](const Entry& entry, Use use, std::size_t at) { prepare(keyspace, entry, use, at); });
     return std::move(needs_);
   }
 
  private:
+  void prepare(const Keyspace& keyspace, const Entry& entry, Use use, std::size_t at) {
+    const bool is_stream = entry.type() == Type::kStream;
+    const bool counts_groups = is_stream && keyspace.tables().cold_rule().allows_parts(entry);
+    if (!counts_groups) LoadLimit::count(keyspace, entry, command_.is_write());
+    Allowance::note_use(keyspace, entry);
+    databases_.count_lookup();
+    const bool ignores_value = command_.has(flag::kIgnoresValues);
+    if (entry.is_cold()) load(keyspace, entry, traits_of(use).writes && !ignores_value);
+    if (counts_groups)
+      LoadLimit::count(keyspace, entry.key(), loaded_weight_of_stream(entry), command_.is_write());
+    if (entry.has_parts() && !ignores_value) find_parts(entry, at);
+    if (ignores_value && is_stream) maybe_warm_for_feed(keyspace, entry);
+  }
   void trim_once(LoadedValues& values) {
     if (!std::exchange(has_trimmed_, true)) values.trim();
   }
@@ -118,10 +136,14 @@ class Preparation {
     read_parts_ahead(entry, cells, values);
   }
 
-  // A stream that gets the name of a feed's stream must have no parts.
+  // A stream that gets the name of a feed's stream must have no parts. The limit can only refuse a
+  // command with several keys, for which all replicas get here; see may_need_loading().
   void maybe_warm_for_feed(const Keyspace& keyspace, const Entry& entry) {
-    const auto is_feed = [&](std::string_view word) { return feeds_->is_stream_anywhere(word); };
-    if (feeds_ == nullptr || std::ranges::none_of(args_.subspan(1), is_feed)) return;
+    if (feeds_ == nullptr) return;
+    bool names_feed = false;
+    for_each_key(command_.keys, args_,
+                 [&](std::size_t at) { names_feed |= feeds_->is_stream_anywhere(args_[at]); });
+    if (!names_feed) return;
     if (keyspace.tables().cold_rule().allows_parts(entry)) LoadLimit::check(long_weight_of(entry));
     change(keyspace, entry, [](StoredKeys& stored, auto& handle) { stored.warm_parts(handle); });
   }

@@ -186,8 +186,9 @@ class StateMachine {
   // The bytes that all data takes on a disk, and their limit; see Tiering::disk_bytes_max().
   std::uint64_t footprint_on_disk() const;
   std::uint64_t disk_bytes_max() const;
+  // Both results are valid as long as that of eviction().
   Cooler& cooler();
-  Repairs repairs();  // valid as long as eviction()
+  Repairs repairs();
   // Does a step of a walk through all keys, and returns true at its end. During a snapshot it does
   // nothing.
   bool compact(collection::Compaction& compaction);

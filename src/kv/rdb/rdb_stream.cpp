@@ -198,17 +198,13 @@ std::uint64_t put_items(const RdbHead& head, const Stream& stream, std::string& 
   };
   std::uint64_t count = 0;
   for (std::uint64_t begin = 0; begin < stream.count(); ++count) {
-    StreamId first;
-    std::vector<std::string> names;
+    const StreamId first = stream.id_at(begin);
+    const std::vector<std::string> names = fields_of(stream.at(begin))[0];
     Listpack entries(head.has_short_lengths);
     std::uint64_t size = 0;
     const std::uint64_t size_max = std::min(kEntriesMax, stream.count() - begin);
     stream.visit(begin, size_max, collection::Direction::kForward, [&](const Stream::Entry& entry) {
       const auto fields = fields_of(entry);
-      if (size == 0) {
-        first = entry.id;
-        names = fields[0];
-      }
       const bool is_same = fields[0] == names;
       entries.add(static_cast<std::int64_t>(is_same ? kHasSameFields : 0));
       entries.add(static_cast<std::int64_t>(entry.id.ms - first.ms));

@@ -52,6 +52,16 @@ bool may_get_all(const User& user, std::string_view prefix) {
   return !user.check(get, words);
 }
 
+// The ColdRule knows the streams of feeds only by their names.
+bool would_pin_long_stream(const Execution& execution, std::string_view name) {
+  return std::ranges::any_of(std::as_const(execution.databases), [&](const Keyspace& keyspace) {
+    const Entry* entry = keyspace.tables().find(name);
+    return entry != nullptr && entry->type() == Type::kStream &&
+           keyspace.tables().cold_rule().allows_parts(*entry) &&
+           long_weight_of(*entry) > execution.memory.request_bytes_max;
+  });
+}
+
 std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSettings& feed) {
   const bool is_checked = execution.user != nullptr && has(execution.rules, feature::kFeedRights);
   if (is_checked && feed.value_bytes > 0 && !may_get_all(*execution.user, feed.prefix)) {
@@ -61,6 +71,11 @@ std::optional<Reply> refuse_new_feed(const Execution& execution, const FeedSetti
   }
   if (execution.keyspace().find(feed.stream) != nullptr) {
     return Reply::error("BUSYKEY this key exists, and is not the stream of a feed");
+  }
+  if (would_pin_long_stream(execution, feed.stream)) {
+    return Reply::error(
+        "BUSYKEY another database has a long stream of this name, which data-tiering would then "
+        "keep in memory");
   }
   if (execution.feeds.size() >= Feeds::kCountMax) {
     return Reply::error("ERR there are " + std::to_string(Feeds::kCountMax) +

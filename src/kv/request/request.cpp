@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/checksum.hpp"
 #include "base/overload.hpp"
 #include "base/work_meter.hpp"
 #include "kv/cold/needed_values.hpp"
@@ -17,6 +18,7 @@
 #include "kv/request/script_replies.hpp"
 #include "kv/request/write_effect.hpp"
 #include "kv/store/allowance.hpp"
+#include "kv/store/apply_events.hpp"
 #include "kv/store/feed_writer.hpp"
 #include "kv/store/load_limit.hpp"
 #include "resp/errors.hpp"
@@ -257,10 +259,14 @@ Reply stop_at_cold_failure(RequestBudget& budget, const Run& run) {
 // Calls `run`, which executes a command of a transaction or script, and charges the parts that it
 // passes.
 template <class Run>
-Reply count_passes(const Command& command, const Keyspace& keyspace, RequestBudget& budget,
-                   const Run& run) {
+Reply count_passes(const Command& command, const Keyspace& keyspace, Args args,
+                   RequestBudget& budget, const Run& run) {
   if (!keyspace.tables().cold_rule().has_parts || is_script(command)) return run();
-  const collection::PassMeter::Scope counted(budget.passes(), budget.work_left());
+  std::uint64_t keys_id = keyspace.database();
+  if (command.group == &group::kList || command.group == &group::kStream)
+    for_each_key(command.keys, args,
+                 [&](std::size_t at) { keys_id = checksum(args[at], keys_id); });
+  const collection::PassMeter::Scope counted(budget.passes(), budget.work_left(), keys_id);
   Reply reply = run();
   budget.spend(budget.passes().work());
   return reply;
@@ -491,7 +497,7 @@ Reply execute_part(const Command& command, Execution& execution, Args args) {
             execution);
       });
     }
-    return count_passes(command, keyspace, *execution.budget, [&] {
+    return count_passes(command, keyspace, args, *execution.budget, [&] {
       return count_part(command, keyspace, execution.rules, args, *execution.budget, [&] {
         return writes ? execute_write_part(command, execution, args)
                       : execute(command, execution, args);
@@ -508,7 +514,7 @@ Reply execute_part(const Command& command, Reading& reading, Args args) {
       load_for_part(reading.rules, *reading.budget,
                     [&] { load_needed_values(command, reading.databases, keyspace, args); });
     }
-    return count_passes(command, keyspace, *reading.budget, [&] {
+    return count_passes(command, keyspace, args, *reading.budget, [&] {
       return count_part(command, keyspace, reading.rules, args, *reading.budget,
                         [&] { return execute(command, reading, args); });
     });

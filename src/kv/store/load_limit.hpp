@@ -33,9 +33,13 @@ class LoadLimit {
   // Counts the value of an entry of `keyspace`. The first value is always allowed, so that each key
   // can be read. Throws LoadLimitReached.
   static void count(const Keyspace& keyspace, const Entry& entry, bool may_change = false) {
-    if (current_ == nullptr) return;
-    if (const std::uint64_t weight = keyspace.tables().cold_rule().warmed_weight(entry))
-      current_->add(checksum(entry.key(), keyspace.database()), weight, may_change);
+    if (current_ != nullptr)
+      count(keyspace, entry.key(), keyspace.tables().cold_rule().warmed_weight(entry), may_change);
+  }
+  static void count(const Keyspace& keyspace, std::string_view key, std::uint64_t weight,
+                    bool may_change) {
+    if (current_ != nullptr && weight > 0)
+      current_->add(checksum(key, keyspace.database()), weight, may_change);
   }
   // Throws LoadLimitReached if a value of this weight must not come into memory.
   static void check(std::uint64_t weight) {

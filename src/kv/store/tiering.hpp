@@ -22,6 +22,7 @@ inline constexpr std::uint64_t kLargeCollectionBytes = kColdCollectionBytesMax /
 // A cold list or stream comes into memory when it is changed, unless it has at least the weight of
 // a part divided by this number. Its record then becomes a part.
 inline constexpr std::uint64_t kSmallPartDivisor = 16;
+inline constexpr std::uint64_t kSmallPartWeight = collection::kPartWeight / kSmallPartDivisor;
 // While a long list or stream is in use, this much stays in memory at each of its ends.
 inline constexpr std::uint64_t kKeptEndWeight = 2 * collection::kPartWeight;
 
@@ -71,13 +72,13 @@ struct ColdRule {
     return entry.type() == Type::kStream && feed_streams && feed_streams->contains(entry.key());
   }
   // The most weight that a command brings into memory when it uses a few elements of the value, or
-  // that is written again after it. It is zero if the value is always in memory.
+  // that is written again after it, apart from a stream's groups. It is zero if the value is always
+  // in memory.
   std::uint64_t warmed_weight(const Entry& entry) const {
-    constexpr std::uint64_t kSmallPart = collection::kPartWeight / kSmallPartDivisor;
     if (!is_on) return 0;
     if (allows_parts(entry)) {
       const std::uint64_t weight = entry.value_weight();
-      return weight < kColdBytesMin ? 0 : std::min(weight, kSmallPart);
+      return weight < kColdBytesMin ? 0 : std::min(weight, kSmallPartWeight);
     }
     const ValueSize size = entry.value_size();
     return covers(entry, size) ? size.weight : 0;

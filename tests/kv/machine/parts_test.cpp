@@ -65,6 +65,36 @@ TEST_F(Parts, CommandsThatReturnNoElement_ReadNothing) {
     EXPECT_EQ(reads_of(words), 0U) << words[0];
 }
 
+TEST_F(Parts, IdOfTheLastEntry_IsKnownWithoutItsPart) {
+  EXPECT_EQ(reads_of({"XSETID", "x", "9000"}), 0U);
+}
+
+TEST_F(Parts, FeedHasTheNameOfAnArgument_OnlyPinningTheStreamIsRefusedHotAndColdAlike) {
+  TieredMachine hot;
+  add_jobs(hot, 0, kJobs);
+  for (TieredMachine* one : {&machine, &hot}) {
+    one->memory = MemoryBudget::of(1 << 30, 0, 0);
+    one->memory->request_bytes_max = 2 << 20;
+    EXPECT_EQ(one->run({"FEED", "CREATE", "100", "prefix"}), n(0));
+    EXPECT_EQ(one->run({"EXPIRE", "x", "100"}), n(1));
+    EXPECT_THAT(error_of(one->run({"COPY", "x", "100", "DB", "1"})), HasSubstr("data-tiering"));
+    EXPECT_EQ(one->run({"MOVE", "x", "1"}), n(1));
+    EXPECT_THAT(error_of(one->run({"FEED", "CREATE", "x", "prefix"})), StartsWith("BUSYKEY"));
+  }
+  EXPECT_EQ(machine.file().reads, 0U);
+}
+
+TEST_F(Parts, ScriptJumpsToOnePlaceInManyLists_PaysForEach) {
+  for (int copy = 0; copy < 100; ++copy) machine.run({"COPY", "l", std::to_string(copy)});
+  limit(machine, kWorkSetting, 5);
+  const auto jumps = [&](const std::string& key) {
+    return machine.run(
+        {"EVAL", "for i = 0, 99 do redis.call('LINDEX', " + key + ", 4000) end", "0"});
+  };
+  EXPECT_EQ(jumps("'l'"), kNull);
+  EXPECT_THAT(error_of(jumps("i")), HasSubstr("work"));
+}
+
 TEST_F(Parts, Trims_ReadOnlyThePartsAtTheirEdges) {
   EXPECT_LE(reads_of({"LTRIM", "l", "3001", "-3001"}), 2U);
   EXPECT_LE(reads_of({"XTRIM", "x", "MAXLEN", "5001"}), 1U);
@@ -183,6 +213,51 @@ TEST(Middles, LongValueIsInUse_OnlyItsEndsStayInMemory) {
   EXPECT_LT(machine.storage.written_bytes, 2 * kJobs * 1000);
   machine.run_all({{"LPOP", "l", "200"}, {"RPOP", "l", "200"}, {"XRANGE", "x", "-", "200"}});
   EXPECT_EQ(machine.file().reads, 0U);
+}
+
+TEST(Middles, MoreSmallStubsThanOneStepVisits_TheGrowingEndIsStillCooled) {
+  TieredMachine machine;
+  const auto push = [&](int count) {
+    for (int i = 0; i < count; ++i) machine.run({"RPUSH", "l", std::string(100, 'x')});
+  };
+  push(20'000);
+  machine.cool();
+  // Each change divides a stub. The file is suspect, so no stubs are merged.
+  for (int i = 0; i < 20'000; i += 2) machine.run({"LSET", "l", std::to_string(i), ""});
+  machine.file().suspect();
+  push(20'000);
+  for (int step = 0; step < 10; ++step) {
+    CoolingBatch batch;
+    machine.state().cooler().collect_unused({.only_middles = true}, UINT64_MAX, batch);
+    ASSERT_TRUE(batch.write(machine.storage));
+    machine.state().cooler().finish(batch);
+  }
+  EXPECT_EQ(machine.state().cold_totals().middle_weight, 0U);
+}
+
+TEST(Histories, RequestNamesManyStreams_OnlyTheirGroupsCountFully) {
+  const auto read_all = [](bool is_cold, std::string_view delivered) {
+    TieredMachine machine;
+    Words words{"XREAD", "STREAMS"};
+    for (int i = 0; i < 30; ++i) {
+      const std::string& key = words.emplace_back(std::to_string(i));
+      machine.run(
+          {"EVAL",
+           "for i = 1, 3000 do redis.call('XADD', KEYS[1], i, 'f', 'a message of some length') end",
+           "1", key});
+      machine.run_all({{"XGROUP", "CREATE", key, "g", std::string(delivered)},
+                       {"XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"}});
+    }
+    words.insert(words.end(), 30, "$");
+    for (int pass = 0; is_cold && pass < 2; ++pass) machine.cool();
+    ReadContext context{.memory = MemoryBudget::of(1 << 30, 0, 0)};
+    context.memory.request_bytes_max = 1 << 20;
+    return error_of(machine.read(words, context));
+  };
+  for (const bool is_cold : {false, true}) {
+    EXPECT_EQ(read_all(is_cold, "2990"), "(no error)");
+    EXPECT_THAT(read_all(is_cold, "0"), HasSubstr("data-tiering"));
+  }
 }
 
 TEST(Histories, EachAppendIsCooled_AByteIsWrittenFewTimes) {

@@ -174,7 +174,7 @@ Reply do_xsetid(Execution& execution, Args args) {
     return Reply::error(
         "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
   }
-  if (stream.count() > 0 && *last_id < stream.at(stream.count() - 1).id) {
+  if (stream.count() > 0 && *last_id < stream.id_at(stream.count() - 1)) {
     return Reply::error(
         "ERR The ID specified in XSETID is smaller than the target stream top item");
   }
