@@ -1,5 +1,6 @@
 """Collects the figures of bench/tiering, checks their limits, and writes them as tables."""
 
+import pathlib
 from collections.abc import Iterator
 
 from harness import ROOT
@@ -9,6 +10,12 @@ from tiering_systems import KVROCKS, TIERED
 PAGE = ROOT / "docs/internals/tiering-speed.md"
 BEGIN, END = "<!-- bench/tiering writes from here -->\n", "<!-- to here -->\n"
 TOLERANCE = 0.1
+
+
+def write_results(page: pathlib.Path, begin: str, text: str) -> None:
+    """Replaces the lines between the marks `begin` and END."""
+    before, rest = page.read_text().split(begin)
+    page.write_text(f"{before}{begin}{text}\n{END}{rest.split(END, 1)[1]}")
 
 
 class Report:
@@ -29,8 +36,7 @@ class Report:
         return "\n".join("".join(self._lines(labels, with_limits)) for labels in (compared, others) if labels)
 
     def publish(self, origin: str) -> None:
-        before, rest = PAGE.read_text().split(BEGIN)
-        PAGE.write_text(f"{before}{BEGIN}{self.tables(with_limits=False)}\n{origin}\n{END}{rest.split(END, 1)[1]}")
+        write_results(PAGE, BEGIN, f"{self.tables(with_limits=False)}\n{origin}")
 
     def _lines(self, labels: list[str], with_limits: bool) -> Iterator[str]:
         systems = [system for system in ALL if any(system in self._figures[label] for label in labels)]

@@ -22,7 +22,8 @@ def test_ShortQueue_EachChosenRowGetsATable(holdfast, rows, columns):
 
 @pytest.mark.parametrize("words, error", [
     ("times", "there is no row"), ("--memory-mb=64", "at least 128"), ("--job-bytes=0", "must be between"),
-    ("--system=rabbitmq", "needs --rabbitmq"), ("--binary=/missing", "there is no program")])
+    ("--system=rabbitmq", "needs --rabbitmq"), ("time --publish", "needs all rows"),
+    ("--binary=/missing", "there is no program")])
 def test_WrongOption_IsExplained(words, error):
     done = BENCH.run(*words.split())
     assert done.returncode == 2 and error in done.stderr
