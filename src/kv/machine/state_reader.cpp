@@ -82,8 +82,8 @@ Run StateReader::read_run(std::uint32_t database, Reader& in) {
   const std::uint8_t type = number == count ? 0 : in.u8();
   const std::uint32_t mark = number - count;
   run.has_stubs = mark == kStubs;
-  run.has_parts =
-      mark == kPartStubs && may_have_parts(Type{type}) && has(header_.rules, feature::kParts);
+  // The header's rules may be older than parts, if they were raised during the snapshot.
+  run.has_parts = mark == kPartStubs && may_have_parts(Type{type});
   if (!rules_have_type(header_.rules, type) ||
       (!run.has_parts && mark != mark_of_run(Type{type}, run.has_stubs)))
     in.fail();

@@ -279,6 +279,25 @@ TEST(Histories, IdleValueOfLessThanAMebibyte_EndsAsOneRecord) {
   EXPECT_EQ(machine.state().cold_totals().coolable_memory, 0U);
 }
 
+TEST(Histories, RulesAreRaisedDuringASnapshot_ItLoadsWithTheNewParts) {
+  TieredMachine machine(9);
+  add_jobs(machine, 0, 2000);
+  const std::uint64_t digest = machine.state().digest();
+  machine.state().begin_snapshot();
+  machine.raise_rules();
+  machine.cool();
+  Chunks chunks = remaining_chunks(machine.state(), 1 << 16);
+  ASSERT_FALSE(machine.state().take_snapshot_files().empty());
+  chunks.push_back(chunk_of_files(std::vector<ListedFile>{{1, 1 << 30}}));
+
+  StateBuilder builder({}, {.storage = &machine.storage});
+  for (const std::string& chunk : chunks) ASSERT_TRUE(builder.add(chunk));
+  const StateMachine loaded = builder.finish().value();
+  EXPECT_EQ(loaded.digest(), digest);
+  EXPECT_EQ(loaded.read(views({"LINDEX", "l", "1000"})), b(job(1000)));
+  EXPECT_EQ(digest_of(machine.backup_from(chunks)), digest);
+}
+
 TEST(Histories, RecordOfRules9_BecomesAPartWithoutAWrite) {
   TieredMachine machine(9), hot;
   for (Machine* one : {&machine, &hot}) add_jobs(*one, 0, 900);
