@@ -12,7 +12,6 @@
 namespace holdfast::sim {
 namespace {
 
-using std::to_string;
 using JobTexts = std::vector<std::string>;
 
 constexpr std::size_t kJobsMax = 250;
@@ -31,7 +30,7 @@ constexpr const char* kPopJobsScript = R"(
   return jobs)";
 
 std::string text_of_job(std::uint64_t job) {
-  return to_string(job) + std::string(job * 7 % 30, 'j');
+  return std::to_string(job) + std::string(job * 7 % 30, 'j');
 }
 
 JobTexts as_elements(std::span<const std::uint64_t> jobs) {
@@ -42,7 +41,7 @@ JobTexts as_elements(std::span<const std::uint64_t> jobs) {
 
 JobTexts as_entries(std::span<const std::uint64_t> jobs, JobTexts texts = {}) {
   for (const std::uint64_t job : jobs)
-    texts.insert(texts.end(), {to_string(job) + "-0", "job", text_of_job(job)});
+    texts.insert(texts.end(), {std::to_string(job) + "-0", "job", text_of_job(job)});
   return texts;
 }
 
@@ -52,7 +51,7 @@ void flatten(const resp::Value& value, JobTexts& texts) {
   } else if (const auto* bulk = std::get_if<resp::Value::Bulk>(&value.value)) {
     texts.push_back(bulk->bytes);
   } else if (const auto* number = std::get_if<std::int64_t>(&value.value)) {
-    texts.push_back(to_string(*number));
+    texts.push_back(std::to_string(*number));
   }
 }
 
@@ -70,15 +69,15 @@ BacklogClient::Request BacklogClient::push() {
        --left) {
     listed_.push_back(++last_job_);
     streamed_.push_back(last_job_);
-    words.insert(words.end(), {to_string(last_job_), text_of_job(last_job_)});
+    words.insert(words.end(), {std::to_string(last_job_), text_of_job(last_job_)});
   }
-  return {words, {to_string(listed_.size())}};
+  return {words, {std::to_string(listed_.size())}};
 }
 
 BacklogClient::Request BacklogClient::pop(std::size_t count, bool by_script) {
   const auto jobs = some_of(listed_, 0, count);
-  Request request{{"LPOP", list(), to_string(count)}, as_elements(jobs)};
-  if (by_script) request.words = {"EVAL", kPopJobsScript, "1", list(), to_string(jobs.size())};
+  Request request{{"LPOP", list(), std::to_string(count)}, as_elements(jobs)};
+  if (by_script) request.words = {"EVAL", kPopJobsScript, "1", list(), std::to_string(jobs.size())};
   listed_.erase(listed_.begin(), listed_.begin() + std::ssize(jobs));
   return request;
 }
@@ -90,25 +89,25 @@ BacklogClient::Request BacklogClient::use_list() {
   const std::string text = text_of_job(*chosen);
   switch (rng_.below(8)) {
     case 0:
-      return {{"LRANGE", list(), to_string(at), to_string(at + count - 1)},
+      return {{"LRANGE", list(), std::to_string(at), std::to_string(at + count - 1)},
               as_elements(some_of(listed_, at, count)),
               false};
     case 1:
-      return {{"LPOS", list(), text}, {to_string(at)}, false};
+      return {{"LPOS", list(), text}, {std::to_string(at)}, false};
     case 2:
       *chosen = ++last_job_;
-      return {{"LSET", list(), to_string(at), text_of_job(last_job_)}, {}};
+      return {{"LSET", list(), std::to_string(at), text_of_job(last_job_)}, {}};
     case 3:
       listed_.insert(chosen, ++last_job_);
       return {{"LINSERT", list(), "BEFORE", text, text_of_job(last_job_)},
-              {to_string(listed_.size())}};
+              {std::to_string(listed_.size())}};
     case 4:
       listed_.erase(chosen);
       return {{"LREM", list(), "0", text}, {"1"}};
     case 5:
       listed_.resize(listed_.size() - std::min(count, listed_.size() - 1));
       listed_.erase(listed_.begin());
-      return {{"LTRIM", list(), "1", to_string(listed_.size())}, {}};
+      return {{"LTRIM", list(), "1", std::to_string(listed_.size())}, {}};
     default:
       return pop(count, rng_.chance(0.5));
   }
@@ -117,10 +116,10 @@ BacklogClient::Request BacklogClient::use_list() {
 BacklogClient::Request BacklogClient::use_stream() {
   const std::size_t at = rng_.below(streamed_.size());
   const std::size_t count = rng_.between(1, kJobsAtOnce);
-  const std::string id = to_string(streamed_[at]);
+  const std::string id = std::to_string(streamed_[at]);
   switch (rng_.below(5)) {
     case 0:
-      return {{"XRANGE", stream(), id, "+", "COUNT", to_string(count)},
+      return {{"XRANGE", stream(), id, "+", "COUNT", std::to_string(count)},
               as_entries(some_of(streamed_, at, count)),
               false};
     case 1:
@@ -128,12 +127,13 @@ BacklogClient::Request BacklogClient::use_stream() {
       return {{"XDEL", stream(), id}, {"1"}};
     case 2:
       streamed_.erase(streamed_.begin(), streamed_.begin() + static_cast<std::ptrdiff_t>(at / 3));
-      return {{"XTRIM", stream(), "MINID", to_string(streamed_.front())}, {to_string(at / 3)}};
+      return {{"XTRIM", stream(), "MINID", std::to_string(streamed_.front())},
+              {std::to_string(at / 3)}};
     default:
       const auto next = std::ranges::upper_bound(streamed_, delivered_) - streamed_.begin();
       const auto jobs = some_of(streamed_, static_cast<std::size_t>(next), count);
       if (!jobs.empty()) delivered_ = jobs.back();
-      return {{"XREADGROUP", "GROUP", "group", "worker", "COUNT", to_string(count), "NOACK",
+      return {{"XREADGROUP", "GROUP", "group", "worker", "COUNT", std::to_string(count), "NOACK",
                "STREAMS", stream(), ">"},
               jobs.empty() ? Words() : as_entries(jobs, {stream()})};
   }
@@ -155,11 +155,11 @@ void BacklogClient::begin() {
 
 void BacklogClient::send() {
   Words words = request_.words;
-  const std::string number = to_string(requests_);
+  const std::string number = std::to_string(requests_);
   if (!session_) {
     words = {"SESSION", "OPEN"};
   } else if (request_.writes) {
-    words.insert(words.begin(), {"ONCE", to_string(*session_), number, "ACK", number});
+    words.insert(words.begin(), {"ONCE", std::to_string(*session_), number, "ACK", number});
   }
   later(std::chrono::seconds(1), [this] { answered(std::nullopt); });
   if (!conversation_ || !conversation_->is_open())
