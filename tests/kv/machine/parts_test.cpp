@@ -292,7 +292,7 @@ TEST(Histories, RulesAreRaisedDuringASnapshot_ItLoadsWithTheNewParts) {
 
   StateBuilder builder({}, {.storage = &machine.storage});
   for (const std::string& chunk : chunks) ASSERT_TRUE(builder.add(chunk));
-  const StateMachine loaded = builder.finish().value();
+  StateMachine loaded = builder.finish().value();
   EXPECT_EQ(loaded.digest(), digest);
   EXPECT_EQ(loaded.read(views({"LINDEX", "l", "1000"})), b(job(1000)));
   EXPECT_EQ(digest_of(machine.backup_from(chunks)), digest);
