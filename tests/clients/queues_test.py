@@ -5,6 +5,7 @@ prints `pushed NUMBER` for each job, and ends at the first error. Its role `work
 """
 
 import os
+import os
 import re
 import sys
 from pathlib import Path
@@ -52,9 +53,13 @@ def setup_at_entry(library, shape):
 
 
 def fill(client, large_bytes=20_000):
-    """Pushes large and then small jobs, which no worker takes, until they are refused."""
+    """Adds large and then small jobs, which no worker takes, until they are refused.
+
+    With data tiering, a list would go to the disk, so they are scheduled in a sorted set instead.
+    """
+    add = ("ZADD", "backlog", 0) if client.info("memory").get("data_tiering") == "1" else ("LPUSH", "backlog")
     for size in (large_bytes, 200):
-        while not isinstance(reply := client.do_all([("LPUSH", "backlog", "x" * size)] * 10)[-1], Error):
+        while not isinstance(reply := client.do_all([(*add, os.urandom(size)) for _ in range(10)])[-1], Error):
             pass
         assert reply.startswith("OOM"), reply
 

@@ -88,7 +88,7 @@ class TestRefusals:
         page.wait_for("#summary", HEALTHY)
 
         def push() -> Error:
-            return write_until_refused(node, lambda number: ("RPUSH", "list", value_of(number)))
+            return write_until_refused(node, lambda number: ("SADD", "set", value_of(number)))
         assert push().startswith("OOM")
         await_refusal(page, cluster, "writes with OOM, because the room in memory is full", push)
         assert "The room in memory is full" in node.ask("MEMORY", "DOCTOR")
@@ -118,7 +118,7 @@ class TestRefusals:
         await_figure(store[2][1], "data_tiering", bool)
         page.open(url(entry))
         await_refusal(page, store[1], "In shard 2, node 1 refuses writes with OOM, because the room in memory is full.",
-                      lambda: write_until_refused(entry, lambda number: ("RPUSH", key, value_of(number))))
+                      lambda: write_until_refused(entry, lambda number: ("SADD", key, value_of(number))))
         look(page, "shard-is-full")
 
     def test_ScriptDoesNotFitIntoAnEmptyStore_ThePageSaysSoForAWhile(self, start, page):
