@@ -467,9 +467,9 @@ void Tree<kOrder>::merge(std::uint64_t index) {
 template <Order kOrder>
 void Tree<kOrder>::merge_below(Inner& inner, std::uint64_t index) {
   std::uint64_t below = index;
-  const std::size_t first = inner.child_at(below);
-  if (first + 1 < inner.size && can_merge(inner, first)) merge_children(inner, first);
-  if (first > 0 && can_merge(inner, first - 1)) merge_children(inner, first - 1);
+  std::size_t first = inner.child_at(below);
+  while (first + 1 < inner.size && can_merge(inner, first)) merge_children(inner, first);
+  while (first > 0 && can_merge(inner, first - 1)) merge_children(inner, --first);
   below = index;
   const std::size_t child = inner.child_at(below);
   if (inner.children[child].node->level == 0) return;

@@ -1,5 +1,6 @@
 """Tests that `holdfast backup` saves a cluster of a later release, and that the readers ask for that release."""
 
+import re
 import struct
 from pathlib import Path
 
@@ -174,7 +175,9 @@ class OneNode:
         newer.rewrite = join
         with tool.program.start("backup", "--follow", "archive", newer.endpoints()) as archiver:
             archiver.await_log("made a base backup")
-            newer.edit = RAISING_RULES
+            # The archiver may still be comparing the base's last entry with the node's.
+            last = re.search(r"up to entry (\d+)", archiver.log())[1].encode()
+            newer.edit = lambda words, reply: reply if words[2:3] == [last] else RAISING_RULES(words, reply)
             newer.shape.connect().must("SET", "k", "v")
             assert archiver.stop() == 0
         assert asks_for_newer_version(tool, "verify", "archive")
