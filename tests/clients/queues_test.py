@@ -5,7 +5,6 @@ prints `pushed NUMBER` for each job, and ends at the first error. Its role `work
 """
 
 import os
-import os
 import re
 import sys
 from pathlib import Path
