@@ -7,7 +7,7 @@ import pytest
 from admin.chores import await_equal_digests
 from harness import Cluster, Store, repeating, wait_until
 from harness.marks import shapeless
-from tiering.values import SMALL, await_figure, figure, flip_bit_in, in_batches
+from tiering.values import SMALL, await_figure, cold_files, figure, flip_bit_in, in_batches
 
 JOBS = range(1, 20_001)  # 20 MB in the list, and as much in the stream
 DAMAGED = 7000
@@ -55,8 +55,9 @@ def await_jobs(node, *words):
 
 def damage(node, number=DAMAGED):
     """Damages the job in the list and in the stream."""
-    for _ in range(2):
-        wait_until("the job is cold", lambda: flip_bit_in(node, job(number)))
+    wait_until("the job is cold", lambda: sum(path.read_bytes().count(job(number)) for path in cold_files(node)) >= 2)
+    while flip_bit_in(node, job(number)):
+        pass
 
 
 @pytest.fixture
