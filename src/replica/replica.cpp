@@ -34,12 +34,11 @@ Replica::Replica(Config config, raft::Restored restored, std::uint64_t nonce, In
     : state_(std::make_unique<State>(std::move(config), std::move(restored), std::move(initial),
                                      nonce, now)) {}
 
-// The LoadedValues may outlive this object, because each cold file owns it. A read that nobody has
-// taken would in turn own its file for ever.
+// The LoadedValues may outlive this object, because each cold file owns it.
 Replica::~Replica() {
   if (state_->loaded == nullptr) return;
   state_->loaded->set_disk_wait(nullptr);
-  state_->loaded->take_reads();
+  state_->loaded->release_files();
 }
 
 void Replica::submit_write(Instant now, RequestKey key, const kv::Call& call) {

@@ -28,11 +28,7 @@ class MemoryStorage final : public ColdStorage {
     std::uint64_t failing_read = 0;
   };
 
-  // Damaged parts and reads that nobody has taken refer to the file, which owns them.
-  ~MemoryStorage() override {
-    only->loaded_values().take_damage();
-    only->loaded_values().take_reads();
-  }
+  ~MemoryStorage() override { only->loaded_values().release_files(); }
 
   ColdFileRef file(std::uint64_t) override { return only; }
   std::expected<std::vector<ColdPlace>, std::string> append(

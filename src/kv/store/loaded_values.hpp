@@ -118,6 +118,13 @@ class LoadedValues {
   void note_damage(DamagedValue value);
   std::vector<DamagedValue> take_damage() { return std::exchange(damage_, {}); }
 
+  // Waiting reads and damaged parts refer to files, which share the ownership of this object. So
+  // the owner of the files must call this function when it ends.
+  void release_files() {
+    wanted_.clear();
+    damage_.clear();
+  }
+
   std::uint64_t bytes() const { return recent_.bytes + frequent_.bytes + pinned_.bytes; }
   std::uint64_t frequent_bytes() const { return frequent_.bytes; }
   // The bytes of the reads that were asked for and have not finished, even if nobody awaits them.

@@ -42,7 +42,9 @@ ReplayStorage::ReplayStorage(Scratch scratch, storage::Disk& disk, const std::st
   or_throw(node_files_->load());
 }
 
-ReplayStorage::~ReplayStorage() = default;
+ReplayStorage::~ReplayStorage() {
+  loaded_->release_files();
+}
 
 kv::ColdFileRef ReplayStorage::file(std::uint64_t id) {
   if (const auto found = files_.find(id); found != files_.end()) return found->second;
