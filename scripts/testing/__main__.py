@@ -12,7 +12,7 @@ from pathlib import Path
 
 import concerns
 from stages import Stage, describe, run_all
-from tiers import Plan
+from tiers import Plan, module_folders
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -48,7 +48,7 @@ def choose_plan() -> Plan:
     if options.changed is not None:
         plan.add_heavy("ci", "--weight=heavy")
     if options.sanitizers:
-        plan.add_sanitizers()
+        plan.add_sanitizers(module_folders())
     if options.ci:
         plan.add_ci()
     if options.full or options.long:

@@ -21,6 +21,8 @@ LIGHT_STORE_TEST_SECONDS = 10  # for a test that runs real or simulated nodes
 SIMULATED = {"scenarios", "sim", "toolsim"}
 # These heavy tests take too long with sanitizers.
 NOT_SANITIZED = r"ManyClients|ThreadsAndOrder|SeedsWithShards|/LeaderLost\.|Kv/Scenarios\."
+# --ci has time to build and run only these folders with sanitizers. --full has all.
+SANITIZED_IN_CI = {"kv", "raft"}
 SANITIZED_STORES = ["admin", "backup", "buckets", "clients", "failover", "harness", "shards"]
 SEEDS_OF_ANY_KIND = 100
 SEEDS_FOR_EACH_WORKLOAD = 20
@@ -119,11 +121,11 @@ class Plan:
         self.test_modules(f"module tests in {preset}", modules(preset, options), tests)
         return programs
 
-    def add_sanitizers(self) -> None:
-        """Adds a build with sanitizers, in which compiler warnings are errors, and runs the light C++ tests in it."""
+    def add_sanitizers(self, folders: set[str]) -> None:
+        """Adds a build with sanitizers, in which compiler warnings are errors, and runs the folders' light tests."""
         self.packages.append("--clang")
-        built = self.compute("build with sanitizers", build("sanitized", test_programs(module_folders())))
-        self.test_modules("sanitized module tests", modules("sanitized", "--weight=light"), built)
+        built = self.compute("build with sanitizers", build("sanitized", test_programs(folders)))
+        self.test_modules("sanitized module tests", modules("sanitized", "--weight=light", folders), built)
 
     def add_upgrade_and_tidy(self, preset: str, programs: Stage) -> None:
         """Adds the tests of an upgrade from the last release, and clang-tidy."""
@@ -137,7 +139,7 @@ class Plan:
 
     def add_ci(self) -> None:
         programs = self.add_heavy("ci", "--weight=heavy")
-        self.add_sanitizers()
+        self.add_sanitizers(SANITIZED_IN_CI)
         self.add_upgrade_and_tidy("ci", programs)
 
     def add_full(self) -> None:
