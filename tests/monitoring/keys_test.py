@@ -13,7 +13,8 @@ pytestmark = started_with(listeners=["http"])
 
 FILL = [*(f"SET user:{i:03}:name ab" for i in range(300)),
         *(["SET", f"{{one}}:{i:03}", ""] for i in range(900)),
-        *(f"RPUSH app:queue:mail {i}" for i in range(1, 31)),
+        # Hot or cold, these jobs are a large share of the prefix "app:".
+        *(f"RPUSH app:queue:mail {i:0100}" for i in range(1, 31)),
         *(f"XADD app:orders {i}-0 n {i}" for i in range(1, 31)),
         "RPUSH app:queue:sms 1",
         "SET plain " + "x" * 50000,

@@ -9,7 +9,7 @@ import pytest
 
 from harness import Cluster, wait_until
 from harness.marks import shapeless
-from tiering.values import SMALL, await_figure, cold_files, figure, in_batches, load, mount_tmpfs, wrong_among
+from tiering.values import SMALL, await_figure, cold_files, figure, load, mount_tmpfs, wrong_among
 
 pytestmark = shapeless("the nodes get their own disks and limits")
 
@@ -67,12 +67,13 @@ def test_MoreColdFilesThanDescriptors_NodesGrowRestartJoinAndAreBackedUp(holdfas
     cleanup.callback(cluster.kill)
     cluster.start()
     leader, joining, _ = cluster.leader_first()
-    keys = range(15_000)
-    for batch in in_batches(keys, 120):
-        load(leader, batch)
+    keys = range(0)
+    # 42 files may stay open. Cooling runs in the background, so the number of batches for each file varies.
+    while len(keys) < 15_000 or len(cold_files(leader)) <= 42:
+        keys = range(len(keys) + 120)
+        load(leader, keys[-120:])
         with leader.connect() as client:
             client.must("RAFT", "SNAPSHOT")  # it ends the newest file
-    assert len(cold_files(leader)) > 42  # the files that may stay open
     with contextlib.ExitStack() as clients:
         for _ in range(12):
             clients.enter_context(leader.connect()).must("PING")
