@@ -80,9 +80,13 @@ class Survey:
         assert report["largest"][0] == {"database": 0, "key": "plain", "type": "string", "bytes": 50005}
         assert [(row["key"], row["length"]) for row in report["lists"] + report["streams"]] == [
             ("app:queue:mail", 30), ("app:queue:sms", 1), ("app:orders", 30)]
-        assert is_cold(shape, report["streams"][0]) or report["streams"][0]["groups"] == [
-            {"name": "billing", "lag": 26, "pending": 4, "consumers": 1},
-            {"name": "audit", "lag": 3, "pending": 0, "consumers": 0}]
+        if not is_cold(shape, report["streams"][0]):
+            groups = {group.pop("name"): group for group in report["streams"][0]["groups"]}
+            assert shape.is_cold or list(groups) == ["billing", "audit"]
+            # The group has not counted its entries, so its lag may include the whole part in which it stands.
+            assert groups["audit"].pop("lag") in range(3, 31 if shape.is_cold else 4)
+            assert groups == {"billing": {"lag": 26, "pending": 4, "consumers": 1},
+                              "audit": {"pending": 0, "consumers": 0}}
         assert not report["restricted"]
 
     def test_UserWithoutTheCommands_IsRefused(self, shape, node):
