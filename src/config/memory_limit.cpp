@@ -60,6 +60,7 @@ void lower_other_limits(Options& options, const IsGiven& is_given) {
   lower("", replica.window_bytes, limit / 64);
   lower("", replica.raft.window_bytes, limit / 128);
   lower("", replica.snapshot_send_window_bytes, limit / 128);
+  lower("", replica.state_window_bytes, limit / 128);
   lower("", replica.raft.unwritten_bytes_max, limit / 32);
 }
 

@@ -23,7 +23,8 @@ void read_ahead_of(const collection::Node* root, const CellNeeds::Range& range,
     if (!is_needed && at.weight > weight) return false;
     if (!is_needed) weight -= at.weight;
     if (!is_stub(at.node)) return true;
-    if (!is_needed) loaded.read_ahead(as_part(at.node), before, is_urgent);
+    if (!is_needed) loaded.read_ahead(as_part(at.node), is_urgent);
+    if (before != nullptr) loaded.note_order(*before, as_part(at.node));
     before = &as_part(at.node);
     return true;
   };

@@ -75,13 +75,17 @@ const Content& LoadedValues::load(const PartStub& part) {
   }
   if (by_record_.size() > copies_before) note_passed(copy);
   const std::uint32_t last_use = std::exchange(copy->used_in_turn, turn_);
-  if (last_use != turn_) requeue(copy);
-  if (last_use != 0) return *copy->content;
-  parts_.bytes_in_turn += copy->bytes;
-  // The reader has left the part before this one, so that should go before any other copy.
-  const auto before = by_record_.find(copy->follows);
-  if (copy->is_ahead && before != by_record_.end() && before->second->queue == &recent_)
-    recent_.copies.splice(recent_.copies.end(), recent_.copies, before->second);
+  if (last_use == 0) parts_.bytes_in_turn += copy->bytes;
+  if (last_use != turn_) {
+    copy->is_left = false;
+    requeue(copy);
+  }
+  if (const auto follows = std::exchange(copy->follows, std::nullopt)) {
+    if (const auto before = by_record_.find(*follows); before != by_record_.end()) {
+      before->second->is_left = true;
+      requeue(before->second);
+    }
+  }
   return *copy->content;
 }
 
@@ -105,12 +109,19 @@ void LoadedValues::note_user(std::string_view key) {
   if (parts_.users.empty() || parts_.users.back() != key) parts_.users.emplace_back(key);
 }
 
-void LoadedValues::read_ahead(const PartStub& part, const PartStub* before, bool is_urgent) {
+void LoadedValues::read_ahead(const PartStub& part, bool is_urgent) {
   if (reading_bytes_ > 4 * limits_.ahead_bytes || part.file().is_suspect()) return;
   const auto [copy, is_new] = find_or_add(part.record());
   if (is_new) request(copy, part.record(), is_urgent);
   copy->is_ahead = true;
-  if (before != nullptr) copy->follows = id_of(before->record().place);
+  if (std::exchange(copy->is_left, false)) requeue(copy);
+}
+
+// Two stubs may stand for cells of one record.
+void LoadedValues::note_order(const PartStub& first, const PartStub& second) {
+  const RecordId before = id_of(first.record().place);
+  const auto found = by_record_.find(id_of(second.record().place));
+  if (found != by_record_.end() && found->first != before) found->second->follows = before;
 }
 
 bool LoadedValues::is_followed(const ColdPlace& place) const {
@@ -140,6 +151,7 @@ void LoadedValues::request(CopyRef copy, const ColdValue& value, bool is_urgent)
 void LoadedValues::use(const Entry& entry) {
   const CopyRef copy = find_or_read(entry);
   if (std::exchange(copy->used_in_turn, turn_) == turn_) return;
+  copy->is_left = false;
   if (!copy->is_frequent) {
     const std::uint16_t last = entry.read_generation();
     const int age = (generation() + Entry::kGenerationMax - last) % Entry::kGenerationMax;
@@ -192,12 +204,12 @@ void LoadedValues::fill(CopyRef copy, ColdRead read) {
   pinned_.bytes += copy->bytes;
 }
 
-// Moves the copy to the front of the queue in which it belongs.
+// Moves the copy to the front of the queue in which it belongs, or to the back if it was left.
 void LoadedValues::requeue(CopyRef copy) {
   const bool is_pinned = copy->holds > 0 || copy->state == State::kReading;
   Queue& from = *copy->queue;
   Queue& to = is_pinned ? pinned_ : copy->is_frequent ? frequent_ : recent_;
-  to.copies.splice(to.copies.begin(), from.copies, copy);
+  to.copies.splice(copy->is_left ? to.copies.end() : to.copies.begin(), from.copies, copy);
   from.bytes -= copy->bytes;
   to.bytes += copy->bytes;
   copy->queue = &to;

@@ -9,6 +9,7 @@
 #include <expected>
 #include <functional>
 #include <list>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -86,8 +87,11 @@ class LoadedValues {
   void note_user(std::string_view key);
   std::uint64_t part_weight() const { return limits_.part_weight; }
 
-  // Starts a background read of a part that a reader will need after `before`, which may be null.
-  void read_ahead(const PartStub& part, const PartStub* before, bool is_urgent);
+  // Starts a background read of a part that a reader will need.
+  void read_ahead(const PartStub& part, bool is_urgent);
+  // The next use of `second` means that its reader has left `first`, whose copy then goes before
+  // any other.
+  void note_order(const PartStub& first, const PartStub& second);
   // Whether the record has a copy that was used, or read ahead.
   bool is_followed(const ColdPlace& place) const;
   bool was_used_in_turn(const ColdPlace& place) const;
@@ -127,6 +131,7 @@ class LoadedValues {
 
   std::uint64_t bytes() const { return recent_.bytes + frequent_.bytes + pinned_.bytes; }
   std::uint64_t frequent_bytes() const { return frequent_.bytes; }
+  std::uint64_t recent_bytes() const { return recent_.bytes; }
   // The bytes of the reads that were asked for and have not finished, even if nobody awaits them.
   std::uint64_t reading_bytes() const { return reading_bytes_; }
   const Counts& counts() const { return counts_; }
@@ -149,7 +154,8 @@ class LoadedValues {
     bool is_urgent = false;  // see ColdRead
     State state = State::kReading;
     bool is_ahead = false;
-    RecordId follows = {};  // the part that its reader uses before it; see read_ahead()
+    bool is_left = false;                  // see note_order()
+    std::optional<RecordId> follows = {};  // the part that its reader uses before it
   };
   using CopyRef = std::list<Copy>::iterator;
   struct Queue {

@@ -214,7 +214,8 @@ std::uint64_t CoolingPlanner::claimed_disk_bytes() const {
 // The loaded copies share their room with the values that could be cooled:
 // - Frequent copies may displace those values, up to a share of the room between 1/2 and 7/8. The
 //   share grows when copies become frequent, and shrinks when values are cooled.
-// - Recent copies get only memory that nothing else uses.
+// - Recent copies get only memory that nothing else uses. Copies that are held or being read count
+//   as such a use.
 // Each kind gets at least 1/32 of maxmemory.
 void CoolingPlanner::limit_loaded_values(std::uint64_t coolable) {
   constexpr std::uint64_t kWithoutLimitBytes = 32 << 20;
@@ -230,7 +231,7 @@ void CoolingPlanner::limit_loaded_values(std::uint64_t coolable) {
   frequent_share_ += loaded_->counts().promoted_bytes - counts_at_step_.promoted_bytes;
   frequent_share_ = std::clamp(frequent_share_, room / 2, room - room / 8);
   loaded_->begin_turn(
-      {.recent_bytes = std::max(least, minus_or_zero(unused, loaded_->frequent_bytes())),
+      {.recent_bytes = std::max(least, minus_or_zero(unused, copies - loaded_->recent_bytes())),
        .frequent_bytes = std::max({frequent_share_, unused, least}),
        .used_twice_bytes = std::max(room / 4, unused),
        .ahead_bytes = ahead_bytes()});

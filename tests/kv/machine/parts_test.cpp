@@ -44,6 +44,12 @@ class Parts : public testing::Test {
     loaded.trim();
     return machine.file().reads - before;
   }
+  void finish_reads() {
+    for (ColdRead& read : loaded.take_reads()) {
+      read.execute();
+      loaded.finish(std::move(read));
+    }
+  }
   const Entry& entry(std::string_view key) { return *machine.state().keyspace(0).find(key); }
 
   TieredMachine machine;
@@ -129,13 +135,30 @@ TEST_F(Parts, ConsumerWhoseReadsAreServed_WaitsForTheDiskOnlyAtFirst) {
     for (int i = 0; i < 1500; ++i) {
       loaded.begin_turn({.recent_bytes = 2 << 20, .ahead_bytes = 1 << 20});
       machine.run(words);
-      for (ColdRead& read : loaded.take_reads()) {
-        read.execute();
-        loaded.finish(std::move(read));
-      }
+      finish_reads();
     }
     EXPECT_LE(loaded.counts().blocking_reads - before, 2U) << words[0];
   }
+}
+
+TEST_F(Parts, GroupReadsPartsThatAreHeldForIt_DisplacesNoOtherCopy) {
+  machine.run_all({{"SET", "hot", job(0)}, {"XGROUP", "SETID", "x", "g", "0"}});
+  machine.cool();
+  const LoadedValues::Limits limits{.recent_bytes = 2 << 20, .ahead_bytes = 256 << 10};
+  loaded.begin_turn(limits);
+  ASSERT_EQ(reads_of({"GET", "hot"}), 1U);
+  for (std::uint64_t first = 0; first < kJobs; first += 500) {
+    loaded.begin_turn(limits);
+    ValueHold hold;
+    for_each_part(entry("x").cells(), {first, first + 500}, [&](const PartStub& part, auto) {
+      hold.add(part.record());
+      return true;
+    });
+    finish_reads();
+    machine.run({"XREADGROUP", "GROUP", "g", "c", "COUNT", "500", "NOACK", "STREAMS", "x", ">"});
+  }
+  loaded.begin_turn(limits);
+  EXPECT_EQ(reads_of({"GET", "hot"}), 0U);
 }
 
 TEST_F(Parts, Scan_KeepsFewPartsInMemory) {
