@@ -10,6 +10,8 @@ namespace holdfast::replica {
 namespace {
 
 constexpr int kRunsBetweenScans = 30;
+// The buffer of a scan counts in the heap, so a large one would make a small node cool its values.
+constexpr std::size_t kScannedAtOnceMax = 256 << 10;
 // Each snapshot ends a file early. Beyond this number, such small files are merged.
 constexpr std::size_t kSmallFilesMax = 16;
 
@@ -145,7 +147,8 @@ void ColdUpkeep::scan(const ColdFolder& folder, std::size_t bytes,
       if (bytes < storage::kColdHeaderBytes) return;
       const auto handle = file.handle();
       const storage::ColdRecords records{*handle, file.path(), file.id()};
-      const auto next = records.verify(scanned_offset_, bytes, file.bytes);
+      const auto next =
+          records.verify(scanned_offset_, std::min(bytes, kScannedAtOnceMax), file.bytes);
       if (!next && next.error().is_shortage()) return;
       if (!next) {
         file.suspect();
