@@ -4,7 +4,7 @@ import os
 
 from admin.chores import await_value, needs_others
 from harness import wait_until
-from harness.marks import started_with
+from harness.marks import not_in, started_with
 
 
 def fields(reply):
@@ -55,6 +55,7 @@ def test_Learner_IsOfferedWhileItRuns(shape):
 
 
 @needs_others
+@not_in("cold", reason="the leader keeps the log that the replica lacks; tiering/faults_test.py has such transfers")
 @started_with("--snapshot-rate=1mb", listeners=["sentinel"])
 def test_ReplicaReceivesASnapshot_IsNotOfferedAndSendsReadersAway(shape):
     with shape.at_rest():

@@ -91,7 +91,8 @@ class TestRefusals:
             return write_until_refused(node, lambda number: ("SADD", "set", value_of(number)))
         assert push().startswith("OOM")
         await_refusal(page, cluster, "writes with OOM, because the room in memory is full", push)
-        assert "The room in memory is full" in node.ask("MEMORY", "DOCTOR")
+        # Buffers that are freed after a refusal make room for further writes.
+        wait_until("the node says so", lambda: push() and "The room in memory is full" in node.ask("MEMORY", "DOCTOR"))
         look(page, "memory-is-full")
         node.ask("FLUSHALL")
         page.wait_for("#summary", HEALTHY)
