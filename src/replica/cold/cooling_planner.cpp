@@ -128,11 +128,14 @@ void CoolingPlanner::step(Instant now, const Situation& situation) {
   if (cooling_.batches_under_way == 0 && !wants_cooling() &&
       now > failed_at_ + config_.tiering.tidy_interval)
     failure_.clear();
+  if (loaded_ == nullptr) return;
+  // An inactive node needs this too, or the reads that warmed its last values would end each turn.
+  const auto before = std::exchange(counts_at_step_, loaded_->counts());
+  frequent_share_ += counts_at_step_.promoted_bytes - before.promoted_bytes;
   if (!is_active()) return;
   if (!can_cool()) failure_matters_until_ = now + config_.request_timeout;
   machine_.cooler().set_part_weight(part_weight());
   limit_loaded_values(totals.coolable_memory);
-  counts_at_step_ = loaded_->counts();
   if (limits_.maxmemory != 0 && heap_bytes_ > limits_.maxmemory)
     turn_memory_max_ = machine_.memory() + batch_bytes();
   brake_.set_needs(situation.disk_bytes, situation.snapshot_bytes,
@@ -228,7 +231,6 @@ void CoolingPlanner::limit_loaded_values(std::uint64_t coolable) {
   const std::uint64_t copies = loaded_->bytes();
   const std::uint64_t room = minus_or_zero(target_bytes() + coolable + copies, heap_bytes_ + least);
   const std::uint64_t unused = minus_or_zero(room, coolable);
-  frequent_share_ += loaded_->counts().promoted_bytes - counts_at_step_.promoted_bytes;
   frequent_share_ = std::clamp(frequent_share_, room / 2, room - room / 8);
   loaded_->begin_turn(
       {.recent_bytes = std::max(least, minus_or_zero(unused, copies - loaded_->recent_bytes())),
