@@ -95,7 +95,7 @@ const ShardReport* ShardLinks::receive(NodeId from, std::string_view encoded) {
   far.report = std::move(report);
   far.heard_at = node_.now();
   if (far.report->standing.leads && contact_of(shard_of(from)) == from)
-    groups_[shard_of(from)] = far.report->group;
+    groups_[shard_of(from)] = {far.report->group, *known};
   return &*far.report;
 }
 
@@ -197,17 +197,14 @@ std::vector<kv::ShardNode> ShardLinks::own_members(bool voters) const {
 void ShardLinks::connect() {
   // Forget the member list that a shard has reported, and use the catalog's list, in two cases:
   // - The catalog no longer lists the cluster that sent the report.
-  // - The shard is unreachable, and its catalog entry has changed (as by `holdfast shard add`).
-  std::erase_if(groups_, [this](const auto& reported) {
-    const auto before = listed_.find(reported.first);
-    const auto now = state().groups.find(reported.first);
-    const bool is_same =
-        before != listed_.end() && now != state().groups.end() && before->second == now->second;
-    const bool is_replaced =
-        now == state().groups.end() || now->second.cluster != reported.second.cluster;
-    return is_replaced || (!is_same && nodes_up(reported.first).empty());
+  // - The shard is unreachable, and its catalog entry has changed since the report.
+  std::erase_if(groups_, [this](const auto& entry) {
+    const auto& [shard, reported] = entry;
+    const auto listed = state().groups.find(shard);
+    if (listed == state().groups.end() || listed->second.cluster != reported.members.cluster)
+      return true;
+    return listed->second != reported.listed && nodes_up(shard).empty();
   });
-  listed_ = state().groups;
   std::map<NodeId, std::vector<Address>> peers;
   const auto add = [&](NodeId peer, const std::optional<Address>& address) {
     if (address && std::ranges::count(peers[peer], *address) == 0) peers[peer].push_back(*address);
@@ -216,7 +213,8 @@ void ShardLinks::connect() {
   for (const auto& [shard, listed] : state().groups) {
     if (shard == state().own || !is_listed()) continue;
     const auto reported = groups_.find(shard);
-    for (const kv::ShardNode& node : (reported == groups_.end() ? listed : reported->second).nodes)
+    const kv::ShardGroup& group = reported == groups_.end() ? listed : reported->second.members;
+    for (const kv::ShardNode& node : group.nodes)
       add(far_node(shard, node.id), Address::parse(node.peer_address));
     // The leader may be a new member that knows only former members of this shard. Then a follower
     // is the only one who can tell its address.
@@ -321,7 +319,7 @@ frontend::ShardStatus ShardLinks::status_of(ShardId shard) const {
     return status;
   }
   if (const auto listed = state().groups.find(shard); listed != state().groups.end()) {
-    status.group = groups_.contains(shard) ? groups_.at(shard) : listed->second;
+    status.group = groups_.contains(shard) ? groups_.at(shard).members : listed->second;
     if (!is_listed()) status.group = {.origin = listed->second.origin};
   }
   const NodeId contact = contact_of(shard);

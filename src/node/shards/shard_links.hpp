@@ -69,6 +69,10 @@ class ShardLinks {
     Instant agreed_at = {};
     ClockOffset clock = {};
   };
+  struct ReportedGroup {
+    kv::ShardGroup members;  // as the shard's leader last reported them
+    kv::ShardGroup listed;   // what the catalog said at that time
+  };
 
   const kv::ShardState& state() const { return node_.replica.machine().shards(); }
   ShardReport::Standing standing() const;
@@ -84,8 +88,7 @@ class ShardLinks {
   Channels& channels_;
   const std::uint64_t process_;  // an id that changes when this node restarts
   std::map<NodeId, FarNode> nodes_;
-  std::map<ShardId, kv::ShardGroup> groups_;  // the members, as each leader last reported them
-  kv::ShardGroups listed_;                    // the members in the catalog at the last connect()
+  std::map<ShardId, ReportedGroup> groups_;
   std::map<NodeId, std::uint64_t> clusters_;  // the cluster id in each peer's last accepted hello
   // The highest kv::ShardRecovery::generation that each shard has reported, by cluster id.
   std::map<std::uint64_t, std::uint64_t> generations_;
