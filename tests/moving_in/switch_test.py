@@ -77,7 +77,13 @@ class Switching:
 
     @pytest.mark.long
     def test_NodeDiesAtTheEnd_TheFenceStaysAndTheToolGoesOn(self, target, source):
-        with Proxy(target.home.leader().port, b"END", target.home.kill) as line, \
+        nodes = target.home.leader_first()
+
+        def kill_all():
+            for node in reversed(nodes):  # or the tool could finish at a new leader in between
+                node.kill()
+
+        with Proxy(nodes[0].port, b"END", kill_all) as line, \
                 target.start("import", source.url, "--switch-over", via=line) as switch:
             try:
                 switch.await_log("may have been opened")
