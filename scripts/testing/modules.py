@@ -63,21 +63,19 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
     parser.add_argument("folders", nargs="+")
-    parser.add_argument("--weight", choices=["light", "heavy"], help="only these tests")
+    parser.add_argument("--weight", choices=weights.NAMES, help="only these tests")
     parser.add_argument("--without", default="^$", help="a regular expression for tests to leave out")
     parser.add_argument("--report", type=Path, required=True)
     options = parser.parse_args()
     batches: list[tuple[str, list[str]]] = []
     for folder in options.folders:
         names = [name for name in tests_of(options.build / f"tests/test_{folder}")
-                 if not re.search(options.without, name)]
-        heavy = [name for name in names if weights.is_heavy(f"{folder}/{name}")]
-        light = [name for name in names if name not in heavy]
-        if options.weight != "light":
-            batches[:0] = [(folder, [name]) for name in heavy]
-        if options.weight != "heavy":
-            count = min(len(light), max(BATCHES_MIN, len(light) // BATCH_TESTS))
-            batches += [(folder, light[first::count]) for first in range(count)]
+                 if not re.search(options.without, name)
+                 and options.weight in (None, weights.weight_of(f"{folder}/{name}"))]
+        light = [name for name in names if weights.weight_of(f"{folder}/{name}") == "light"]
+        batches[:0] = [(folder, [name]) for name in names if name not in light]
+        count = min(len(light), max(BATCHES_MIN, len(light) // BATCH_TESTS))
+        batches += [(folder, light[first::count]) for first in range(count)]
     report = ElementTree.Element("testsuite")
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         try:

@@ -30,7 +30,7 @@ def read_shapes(text: str) -> tuple[str, ...]:
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--binary", default=str(ROOT / "build/release/holdfast"), help="the program to test")
     parser.addoption("--shapes", type=read_shapes, default=(), help="`all`, or some of " + ",".join(NAMES))
-    parser.addoption("--weight", choices=["light", "heavy"], help="only these tests; see tests/heavy.txt")
+    parser.addoption("--weight", choices=weights.NAMES, help="only these tests; see tests/heavy.txt")
     parser.addoption("--argument", action="append", default=[], help="a word for one suite, such as a page")
     parser.addoption("--title", default="tests", help="the first word of the last line")
 
@@ -85,7 +85,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     items[:] = choice.in_shapes(items, config.option.shapes) if config.option.shapes else choice.in_one_shape(items)
     if config.option.weight:
-        items[:] = [test for test in items if weights.is_heavy(test.nodeid) == (config.option.weight == "heavy")]
+        items[:] = [test for test in items if weights.weight_of(test.nodeid) == config.option.weight]
     items.sort(key=lambda test: not test.get_closest_marker("long"))
 
 

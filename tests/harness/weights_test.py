@@ -1,4 +1,4 @@
-"""Checks tests/heavy.txt, which divides the tests into light ones (run by default) and heavy ones."""
+"""Checks tests/heavy.txt, which divides the tests into light ones (run by default), heavy ones and the heaviest."""
 
 import re
 
@@ -10,13 +10,19 @@ TESTS = ROOT / "tests"
 
 
 def test_TestIsNotListed_IsLight():
-    assert not weights.is_heavy("kv/NewSuite.NewTest")
-    assert not weights.is_heavy("clients/new_test.py::test_New[single]")
+    assert weights.weight_of("kv/NewSuite.NewTest") == "light"
+    assert weights.weight_of("clients/new_test.py::test_New[single]") == "light"
 
 
 def test_FileIsListed_OnlyItsExceptionsAreLight():
-    assert weights.is_heavy("clients/redis_py_test.py::OneNodeMore::test_New[single]")
-    assert not weights.is_heavy("clients/redis_py_test.py::OneNode::test_New[single]")
+    assert weights.weight_of("clients/redis_py_test.py::OneNodeMore::test_New[single]") == "heavy"
+    assert weights.weight_of("clients/redis_py_test.py::OneNode::test_New[single]") == "light"
+
+
+def test_TestOfAHeavyFileHasAPlus_OnlyItIsAmongTheHeaviest():
+    installed = "packages/installed_test.py::Installed"
+    assert weights.weight_of(f"{installed}::test_ClientByFetchContent_SurvivesAFailover") == "heaviest"
+    assert weights.weight_of(f"{installed}::test_ClientByFindPackage_SurvivesAFailover[follower]") == "heavy"
 
 
 def test_EachLineForPython_NamesSomethingThatExists():
@@ -25,7 +31,7 @@ def test_EachLineForPython_NamesSomethingThatExists():
     A line that begins with `!` marks a test as light. If that test were renamed, it would silently become heavy.
     """
     for line in (line for line in weights.patterns() if ".py" in line):
-        file, *names = line.removeprefix("!").partition("[")[0].split("::")
+        file, *names = weights.without_mark(line).partition("[")[0].split("::")
         text = (TESTS / file).read_text()
         assert all(re.search(rf"(class|def) {name.replace('*', '.*')}\b", text) for name in names), line
 
